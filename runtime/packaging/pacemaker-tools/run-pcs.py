@@ -8,6 +8,7 @@ import json
 import os
 import runpy
 import socket
+import subprocess
 import sys
 
 from pcs import settings
@@ -16,15 +17,25 @@ from pcs.cli.common import parse_args
 # A node answers within milliseconds. If it hangs, the tools that pcs calls report that.
 TIMEOUT_S = 30
 
+SYSTEMCTL = "/usr/bin/systemctl"
+
+# These are carried out if they concern only this node. For other nodes, pcs needs pcsd.
+ON_THIS_NODE = {
+    "cluster start": [SYSTEMCTL, "start", "systole"],
+    "cluster stop": ["/usr/bin/systole", "stop"],
+    "cluster enable": [SYSTEMCTL, "enable", "systole"],
+    "cluster disable": [SYSTEMCTL, "disable", "systole"],
+}
+
 # These act on Pacemaker's and Corosync's services and files. They would start a second cluster manager, or report success without any effect.
 REPLACED = {
     "cluster setup": "systole cluster init",
-    "cluster start": "systemctl start systole",
+    "cluster start": "systemctl start systole, on each node",
     "cluster stop": "systole stop (one node), or systole cluster stop (all)",
     "cluster kill": "systole stop",
-    "cluster enable": "systemctl enable systole",
-    "cluster disable": "systemctl disable systole",
-    "cluster destroy": "systole cluster stop, then apt purge systole",
+    "cluster enable": "systemctl enable systole, on each node",
+    "cluster disable": "systemctl disable systole, on each node",
+    "cluster destroy": "systole cluster stop",
     "cluster node add": "systole cluster invite",
     "cluster node add-outside": "systole cluster invite",
     "cluster node delete": "systole member remove",
@@ -40,6 +51,7 @@ NEED_COROSYNC = [
     "cluster link",
     "cluster reload",
     "cluster sync",
+    "cluster uidgid add",
     "quorum device add",
     "quorum device delete",
     "quorum device remove",
@@ -54,7 +66,7 @@ def node_status():
     try:
         with socket.socket(socket.AF_UNIX) as node:
             node.settimeout(TIMEOUT_S)
-            node.connect(os.environ.get("SYSTOLE_SOCKET") or "/run/systole/control.sock")
+            node.connect(os.environ["SYSTOLE_SOCKET"])
             node.sendall(b'{"id":1,"method":"status","params":{}}\n')
             for line in node.makefile("rb"):
                 message = json.loads(line)
@@ -78,29 +90,75 @@ def in_memory(text):
     return f"/proc/self/fd/{descriptor}"
 
 
-def refuse_unsupported(arguments, has_corosync):
+def pass_on_variables():
+    """pcs clears the environment of most programs that it calls. Without these, they could reach another cluster, or record another author."""
+    kept = {name: os.environ[name] for name in ("SYSTOLE_SOCKET", "SUDO_USER") if name in os.environ}
+
+    class Popen(subprocess.Popen):
+        def __init__(self, *arguments, env=None, **options):
+            super().__init__(*arguments, env=None if env is None else {**env, **kept}, **options)
+
+    subprocess.Popen = Popen
+
+
+def parse(arguments):
+    """The names of the options, and the other words."""
+    # pcs gives --wait an optional value, which getopt cannot express.
+    plain = ["--wait" if word.startswith("--wait=") else word for word in arguments]
     try:
-        options, words = getopt.gnu_getopt(arguments, parse_args.PCS_SHORT_OPTIONS, parse_args.PCS_LONG_OPTIONS)
+        options, words = getopt.gnu_getopt(plain, parse_args.PCS_SHORT_OPTIONS, parse_args.PCS_LONG_OPTIONS)
+        return {name for name, _ in options}, words
     except getopt.GetoptError:
-        options, words = [], parse_args.filter_out_options(arguments)
-    if any(option in ("-h", "--help", "--corosync_conf") for option, _ in options):
+        return {word for word in plain if word.startswith("-")}, parse_args.filter_out_options(plain)
+
+
+def keep_quorum():
+    """The check that pcs makes before it stops a node."""
+    from pcs.lib.corosync.live import QuorumStatusFacade
+
+    text = subprocess.run(["/usr/sbin/corosync-quorumtool", "-p", "-s"], stdout=subprocess.PIPE, text=True).stdout
+    if QuorumStatusFacade.from_string(text).stopping_local_node_cause_quorum_loss():
+        sys.exit("Error: Stopping this node would end the quorum. To stop it all the same, add --force.")
+
+
+def run_on_this_node(options, words, status):
+    command = " ".join(words[:2])
+    name = socket.gethostname() if status is None else status["node"]["name"]
+    is_stop = command == "cluster stop"
+    if command not in ON_THIS_NODE or words[2:] not in ([], [name]) or options - ({"--force"} if is_stop else set()):
         return
+    if is_stop and status is not None and "--force" not in options:
+        keep_quorum()
+    program = ON_THIS_NODE[command]
+    try:
+        os.execv(program[0], program)
+    except OSError as error:
+        sys.exit(f"Error: {program[0]} cannot be run: {error.strerror}")
+
+
+def refuse_unsupported(words, has_corosync):
     given = " ".join(words) + " "
     for command, replacement in REPLACED.items():
         if given.startswith(command + " "):
-            sys.exit(f'Error: "pcs {command}" is for Pacemaker, but Systole manages this machine. Use: {replacement}')
+            sys.exit(f'Error: This "pcs {command}" needs Pacemaker, but Systole manages this machine. Use: {replacement}')
     for command in [] if has_corosync else NEED_COROSYNC:
         if given.startswith(command + " "):
-            sys.exit(f'Error: "pcs {command}" is for Corosync, which Systole does not use here. See "systole member --help".')
+            sys.exit(f'Error: "pcs {command}" needs Corosync, which Systole does not use here. See "systole member --help".')
 
 
 def main():
     original, *arguments = sys.argv[1:]
     status = node_status()
     has_corosync = status is not None and status["transport"]["name"] == "corosync"
-    refuse_unsupported(arguments, has_corosync)
+    options, words = parse(arguments)
+    if not options & {"-h", "--help", "--corosync_conf"}:
+        run_on_this_node(options, words, status)
+        refuse_unsupported(words, has_corosync)
     if status is not None and not has_corosync:
         settings.corosync_conf_file = in_memory(corosync_conf(status))
+        # "pcs config" fails without this directory.
+        settings.corosync_uidgid_dir = os.path.join(os.path.dirname(__file__), "uidgid.d")
+    pass_on_variables()
     sys.argv = ["/usr/sbin/pcs", *arguments]
     runpy.run_path(original, run_name="__main__")
 

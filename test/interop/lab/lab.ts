@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { eventually } from "../../eventually.ts";
@@ -47,9 +47,26 @@ export class Lab {
     chmodSync(parent, 0o755);
     await lab.control("up", `${NODES.length}`, ...UP_OPTIONS[manager]);
     await lab.sh("client", "ip address add 10.77.0.254/24 dev br0");
-    const joined = async () => (await lab.attempt("n1", "cibadmin -Q")).out.match(/ join="member"/g)?.length;
-    await eventually(async () => (await joined()) === NODES.length, "all nodes have joined");
+    await lab.rejoin();
     return lab;
+  }
+
+  /** Powers on each node that is off, reboots these, and waits until all have joined. */
+  async rejoin(...rebooted: readonly string[]): Promise<void> {
+    const joined = async () =>
+      (await this.attempt("n1", "cibadmin -Q")).out.match(/ crmd="online"[^>]* join="member"/g)?.length;
+    for (const node of rebooted) await this.control("kill", node);
+    const off = NODES.filter((node) => this.root(node) === undefined);
+    if (off.length > 0)
+      await eventually(async () => (await joined()) === NODES.length - off.length, `${off} is offline`);
+    for (const node of off) await this.control("start", node);
+    await eventually(async () => (await joined()) === NODES.length, "all nodes have joined");
+  }
+
+  /** A node's root directory as seen from outside, or undefined while it is off. */
+  root(node: string): string | undefined {
+    const file = join(this.directory, node, "pid");
+    return existsSync(file) ? `/proc/${readFileSync(file, "utf8").trim()}/root` : undefined;
   }
 
   /** Runs a command of the lab's script, such as `kill n2` (a power cut) or `start n2`. */
