@@ -142,7 +142,8 @@ if (changed >= built) {
     // Separately: as one more entry point above, it would split the program into more chunks to load.
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
     const tools = { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") };
-    await build({ ...OPTIONS, ...SHORT, entryPoints: tools, splitting: true, chunkNames: "pacemaker-tools/[hash]" });
+    // No subdirectory: `releaseFile` looks beside its own chunk.
+    await build({ ...OPTIONS, ...SHORT, entryPoints: tools, splitting: true, chunkNames: "pacemaker-tools-[hash]" });
     await build({ ...CLOSED, entryPoints: pluginEntries() });
     await build({
       ...CLOSED,
