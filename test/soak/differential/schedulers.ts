@@ -1,0 +1,46 @@
+// Finds where the schedulers themselves disagree. The installed Pacemaker is 2.1.5, while our scheduler decides as 3.0.2 does.
+
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readText } from "../../../runtime/compat/text.ts";
+import { transitionElement } from "../../../runtime/compat/transition-xml.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { upgradeCib } from "../../../runtime/model/upgrade.ts";
+import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import type { Call } from "./recording.ts";
+
+const MAX_INPUT_BYTES = 1 << 24;
+
+/** The calls of agents that each scheduler plans for the same input. */
+export interface Plans {
+  readonly pacemaker: readonly Call[];
+  readonly systole: readonly Call[];
+}
+
+function callsIn(graph: Element): Call[] {
+  const actions = graph.children.flatMap((synapse) => childrenNamed(childNamed(synapse, "action_set"), "rsc_op"));
+  return actions.map((action) => {
+    const attributes = Object.entries(childNamed(action, "attributes")?.attributes ?? {});
+    return {
+      node: action.attributes["on_node"] ?? "",
+      resource: childNamed(action, "primitive")?.attributes["id"] ?? "",
+      action: action.attributes["operation"] ?? "",
+      code: 0,
+      variables: Object.fromEntries(attributes.map(([name, value]) => [`OCF_RESKEY_${name}`, value])),
+    };
+  });
+}
+
+/** `input` is as in a recording. */
+export function plansFor(input: string): Plans {
+  const text = readText(Buffer.from(input, "base64"), MAX_INPUT_BYTES);
+  const command = "crm_simulate --xml-pipe --run --quiet --save-graph /dev/fd/3 3>&1 >/dev/null | cat";
+  const theirs = execFileSync("sh", ["-c", command], { input: text, encoding: "utf8", stdio: "pipe" });
+  const cib = parseXml(text);
+  const { graph } = schedule(upgradeCib(cib), {
+    nowEpochSeconds: Number(cib.attributes["execution-date"]),
+    md5Hex: (parameters) => createHash("md5").update(parameters).digest("hex"),
+  });
+  return { pacemaker: callsIn(parseXml(theirs)), systole: callsIn(transitionElement(graph, 0)) };
+}
