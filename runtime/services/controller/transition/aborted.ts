@@ -3,10 +3,20 @@
 // A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the post-notification. As in Pacemaker, these
 // actions have priority INFINITY, and an aborted transition still performs them.
 
-import type { Operation } from "../../messages.ts";
+import { isNative } from "../../executor/ocf.ts";
+import type { Operation, OperationResult } from "../../messages.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
+
+function hasNotifications({ action, meta }: Operation): boolean {
+  return meta["notify"] === "true" && ["start", "stop", "promote", "demote"].includes(action);
+}
+
+/** OCF scripts are written for Pacemaker, which sends the post-notification after a failure too. Native agents take it as proof of success. */
+export function isNotifiedFailure({ operation, status }: OperationResult): boolean {
+  return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
+}
 
 export class AbortedTransitions {
   readonly #runs = new Map<number, TransitionRun>();
@@ -17,12 +27,20 @@ export class AbortedTransitions {
   }
 
   /** An operation has ended, or was adopted by another transition. */
-  ended({ transition, actionId }: PendingOperation, done: boolean): void {
+  ended({ transition, actionId }: PendingOperation, done: boolean, isNotified = false): void {
     const run = this.#runs.get(transition);
     if (run === undefined) return;
     if (done) run.confirm(actionId);
-    else run.fail(actionId);
+    else run.fail(actionId, isNotified);
     if (run.isOver) this.#runs.delete(transition);
+  }
+
+  /**
+   * True for an action of a clone with notifications, if its own transition will send those that follow. A new plan must not adopt it: that plan takes the
+   * action for not begun, and would pass outdated lists of instances to all later calls.
+   */
+  notifiesOf({ transition, operation }: PendingOperation): boolean {
+    return hasNotifications(operation) && this.#runs.has(transition);
   }
 
   get candidates(): readonly { readonly run: TransitionRun; readonly action: GraphAction }[] {

@@ -22,7 +22,7 @@ import { knowsOperation, lastCallId } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
 import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
-import { AbortedTransitions, PreNotifications } from "./aborted.ts";
+import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
@@ -69,7 +69,8 @@ export class TransitionEngine {
     };
     this.#held.clear();
     const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
-    if (this.pendingOperations.size > 0 || hasProbes) this.#related = new Related(context.writer.working);
+    const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
+    if (hasOld || hasProbes) this.#related = new Related(context.writer.working);
     this.#probes = hasProbes ? new Probes(this.run, this.#related, context) : undefined;
   }
 
@@ -175,7 +176,7 @@ export class TransitionEngine {
     if (running !== undefined) {
       const wanted = running.transition === run.number ? undefined : this.#operationOf(run, action, context);
       const same = wanted === undefined ? undefined : this.pendingOperations.same(node.id, wanted);
-      if (same === undefined || same.holds === run.number) return false;
+      if (same === undefined || same.holds === run.number || this.#aborted.notifiesOf(same)) return false;
       this.#aborted.ended(same, false);
       same.transition = run.number;
       same.actionId = action.id;
@@ -414,12 +415,13 @@ export class TransitionEngine {
       context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported something new`);
     } else if (run !== undefined && pending.transition === run.number) {
       if (failed && !isBugInjected(context.config, "failed-action-confirmed")) {
-        run.fail(pending.actionId);
+        run.fail(pending.actionId, isNotifiedFailure(result));
         context.replan(formatReplanReason(result, nodeName(context.config, result.node)));
       } else {
         run.confirm(pending.actionId);
       }
     } else {
+      this.#aborted.ended(pending, !failed, isNotifiedFailure(result));
       this.#oldOperationEnded(pending, failed, context);
     }
   }
@@ -427,7 +429,6 @@ export class TransitionEngine {
   /** The plan was made while this operation ran, so replan once nothing related is pending. */
   #oldOperationEnded(pending: PendingOperation, failed: boolean, context: ControllerContext): void {
     const { resource, action } = pending.operation;
-    this.#aborted.ended(pending, !failed);
     this.#finishOld(context);
     const stillHeld = this.pendingOperations.hold(this.run?.number ?? 0, resource.id, this.#related);
     if (failed || !stillHeld) context.replan(`${action} of ${resource.id}, which was still running, has ended`);

@@ -44,6 +44,9 @@ export class TransitionRun {
   readonly #ready = new ReadySteps<Step>();
   readonly #readyOfCluster = new ReadySteps<Step>();
   readonly #pseudo = new ReadySteps<Step>();
+  /** Failed actions whose post-notifications wait for the abort. */
+  readonly #unnotified: Step[] = [];
+  #isAborted = false;
   #confirmedCount = 0;
   #startedCount = 0;
 
@@ -147,15 +150,16 @@ export class TransitionRun {
     this.#settlePseudo();
   }
 
-  /** Dependent actions never start, unless the action has can_fail. */
-  fail(id: number): void {
+  /** Dependent actions never start, unless the action has can_fail. If it `isNotified`, its post-notifications do, once the transition is aborted. */
+  fail(id: number, isNotified = false): void {
     const step = this.#steps.get(id);
     if (step === undefined || !this.#leave(step)) return;
-    if (step.synapse.action.attributes["CRM_meta_can_fail"] === "true") {
+    if (step.synapse.action.attributes["CRM_meta_can_fail"] === "true" || (isNotified && this.#isAborted)) {
       this.#complete(step);
       this.#settlePseudo();
     } else {
       step.state = "failed";
+      if (isNotified) this.#unnotified.push(step);
     }
   }
 
@@ -167,6 +171,9 @@ export class TransitionRun {
       const isOwed = priority >= INFINITY && (action.kind === "pseudo" || action.operation === "notify");
       if (!isOwed && this.#leave(step)) step.state = "failed";
     }
+    this.#isAborted = true;
+    for (const step of this.#unnotified.splice(0)) this.#complete(step);
+    this.#settlePseudo();
   }
 
   #leave(step: Step): boolean {
