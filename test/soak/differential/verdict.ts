@@ -1,7 +1,7 @@
 // Compares Systole's recording of a sequence with Pacemaker's, step by step.
 
 import { type Facts, factsOf, formatCall } from "./facts.ts";
-import { type Difference, knownClassOf } from "./known.ts";
+import { type Expectation, expectationsOf } from "./known.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import { plansFor } from "./schedulers.ts";
 import { formatStep, type Sequence } from "./sequence.ts";
@@ -18,6 +18,12 @@ export interface Verdict {
   readonly classes: ReadonlySet<string>;
   /** A line for each difference that is not explained. */
   readonly problems: readonly string[];
+}
+
+interface Difference {
+  readonly fact: string;
+  readonly pacemaker: string | undefined;
+  readonly systole: string | undefined;
 }
 
 function differencesOf(pacemaker: Facts, systole: Facts): Difference[] {
@@ -37,24 +43,18 @@ function disputedResources({ inputs }: Observation): Set<string> {
   return new Set(disputed.map(({ resource }) => resource));
 }
 
-function compareStep(theirs: Observation, ours: Observation, { cloned }: Sequence) {
-  const facts = { pacemaker: factsOf(theirs, cloned), systole: factsOf(ours, cloned) };
-  const differences = differencesOf(facts.pacemaker, facts.systole);
-  const classes = new Set<string>();
-  let disputed: Set<string> | undefined;
-  const unexplained = differences.filter((difference) => {
-    let name = knownClassOf(difference, facts);
-    if (name === undefined) {
-      disputed ??= disputedResources(theirs);
-      if (difference.fact.split(/[ #-]/).some((word) => disputed?.has(word))) name = SCHEDULER;
-    }
-    if (name !== undefined) classes.add(name);
-    return name === undefined;
-  });
-  return { classes, unexplained, hasDiverged: differences.some(({ fact }) => STATE.test(fact)) };
+function compareStep(theirs: Expectation, ours: Observation, { cloned }: Sequence) {
+  const differences = differencesOf(factsOf(theirs, cloned), factsOf(ours, cloned));
+  const disputed = differences.length === 0 ? new Set() : disputedResources(theirs);
+  const unexplained = differences.filter(({ fact }) => !fact.split(/[ #-]/).some((word) => disputed.has(word)));
+  return {
+    classes: unexplained.length < differences.length ? [...theirs.classes, SCHEDULER] : theirs.classes,
+    unexplained,
+    hasDiverged: differences.some(({ fact }) => STATE.test(fact)),
+  };
 }
 
-/** Other variables follow from other calls, and would only bury them. */
+/** Different calls entail different variables, which would bury them. */
 function formatDifferences(differences: readonly Difference[]): string[] {
   const others = differences.filter(({ fact }) => !fact.startsWith("variable "));
   return (others.length > 0 ? others : differences).map(
@@ -67,15 +67,15 @@ export function judge(sequence: Sequence, pacemaker: readonly Recording[], systo
   const classes = new Set<string>();
   const problems = systole.failure === undefined ? [] : [`Systole failed at ${systole.failure}`];
   if (pacemaker.length === 0) problems.push("Pacemaker has not completed the sequence");
-  let candidates = pacemaker;
+  let candidates = pacemaker.map(expectationsOf);
   let comparedSteps = 0;
   for (const [index, ours] of systole.observations.entries()) {
     const results = candidates.flatMap((recording) => {
-      const theirs = recording.observations[index];
+      const theirs = recording[index];
       return theirs === undefined ? [] : [{ recording, ...compareStep(theirs, ours, sequence) }];
     });
     const [closest] = results.sort(
-      (a, b) => a.unexplained.length - b.unexplained.length || a.classes.size - b.classes.size,
+      (a, b) => a.unexplained.length - b.unexplained.length || a.classes.length - b.classes.length,
     );
     if (closest === undefined) break;
     comparedSteps += 1;
