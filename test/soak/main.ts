@@ -95,6 +95,7 @@ const CAMPAIGNS: Readonly<Record<string, (options: readonly string[]) => boolean
   chaos: (options) => chaos(options, PROGRAM),
   databases: async (options) => (await import("./databases/databases.ts")).databases(options),
   "front-ends": async (options) => (await import("./front-ends/front-ends.ts")).frontEnds(options),
+  differential: async (options) => (await import("./differential/differential.ts")).differential(options),
   machines: async (options) => (await import("./machines/machines.ts")).machines(options),
   routine: async (options) => (await import("./routine/routine.ts")).routine(options),
   output: async (options) => (await import("./output.ts")).output(options),
@@ -104,7 +105,7 @@ const [name = "", ...options] = process.argv.slice(2);
 const campaign = CAMPAIGNS[name];
 if (campaign === undefined) {
   process.stderr.write(
-    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--minutes N] [--seed N] | routine [--minutes N] [--seed N] [--from-release] | front-ends [--manager systole|pacemaker] [--chapter NAME] | machines [--help] | ${CHAOS_USAGE}\n`,
+    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--minutes N] [--seed N] | routine [--minutes N] [--seed N] [--from-release] | front-ends [--manager systole|pacemaker] [--chapter NAME] | differential [--seed FIRST] [--sequences N] [--together N] [--recordings DIRECTORY] | machines [--help] | ${CHAOS_USAGE}\n`,
   );
   process.exitCode = 64;
 } else if (!existsSync(PROGRAM)) {

@@ -151,7 +151,9 @@ export function drawConfiguration(random: Random): Configuration {
       ...["power", ...ids].flatMap((id, index) => locations(random, id, 3 ** (index + 1))),
       ...relations(random, ids),
     ]),
-    element("rsc_defaults", {}, [meta("resource-defaults", { "resource-stickiness": random.pick(["0", "1", "2000"]) })]),
+    element("rsc_defaults", {}, [
+      meta("resource-defaults", { "resource-stickiness": random.pick(["0", "1", "2000"]) }),
+    ]),
     element("op_defaults", {}, [meta("operation-defaults", { timeout: TIMEOUT })]),
   ];
   return { services, sections };

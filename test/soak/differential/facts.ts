@@ -33,7 +33,10 @@ export function variablesOf({ variables }: Call): Facts {
     else if (/_notify_\w+_uname$/.test(name)) facts.set(name, words(value).sort().join(" "));
     else if (/_notify_\w+_resource$/.test(name)) {
       const nodes = words(variables[name.replace(/resource$/, "uname")]);
-      const instances = words(value).map((id, at) => `${id.replace(/:\d+$/, ":NUMBER")}@${nodes[at] ?? ""}`);
+      // The history of a node without an instance gets a surplus number or a free one, by the order of the nodes in the status.
+      const isSurplus = (id: string) => Number(id.split(":")[1]) >= Number(variables[`${META}clone_max`]);
+      const ids = words(value).filter((id) => !(name.endsWith("_inactive_resource") && isSurplus(id)));
+      const instances = ids.map((id, at) => `${id.replace(/:\d+$/, ":NUMBER")}@${nodes[at] ?? ""}`);
       facts.set(name, instances.sort().join(" "));
     } else facts.set(name, value);
   }
@@ -56,7 +59,8 @@ function addCalls(facts: Facts, calls: readonly Call[], cloned: readonly string[
     append(facts, list, label);
     if (isCloned) append(facts, `order of ${subject}`, label);
     const count = words(facts.get(list)).filter((word) => word === label).length;
-    for (const [name, value] of variablesOf(call)) facts.set(`variable ${name} in ${label} #${count} of ${subject}`, value);
+    for (const [name, value] of variablesOf(call))
+      facts.set(`variable ${name} in ${label} #${count} of ${subject}`, value);
   }
 }
 
@@ -72,10 +76,14 @@ function addStatus(facts: Facts, cib: Element): void {
     }
     for (const history of childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []) {
       const isFailure = ({ attributes }: Element) =>
-        attributes["id"]?.endsWith("_last_failure_0") === true && attributes["operation_key"]?.endsWith("_monitor_0") === false;
+        attributes["id"]?.endsWith("_last_failure_0") === true &&
+        attributes["operation_key"]?.endsWith("_monitor_0") === false;
       const failure = history.children.find(isFailure)?.attributes;
       if (failure !== undefined)
-        facts.set(`failure of ${history.attributes["id"]} on ${uname}`, `${failure["operation_key"]}=${failure["rc-code"]}`);
+        facts.set(
+          `failure of ${history.attributes["id"]} on ${uname}`,
+          `${failure["operation_key"]}=${failure["rc-code"]}`,
+        );
     }
   }
 }

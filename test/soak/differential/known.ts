@@ -1,8 +1,10 @@
-// The deliberate differences (docs/pacemaker.md). Each rewrites Pacemaker's calls into exactly what Systole does instead, so none can excuse anything else.
+// The deliberate differences (docs/pacemaker.md). Most rewrite Pacemaker's calls into exactly what Systole does instead, and so excuse nothing else.
 
 import { isDeepStrictEqual } from "node:util";
+import { parseXml } from "../../../runtime/compat/xml.ts";
 import { variablesOf } from "./facts.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
+import type { Sequence } from "./sequence.ts";
 
 /** Sees the calls of a recording in order. Returns the same object if Systole does the same, and undefined if it makes no such call. */
 type Rewriter = (call: Call) => Call | undefined;
@@ -38,7 +40,7 @@ function repeatedPreNotification(): Rewriter {
   };
 }
 
-/** After a change, Pacemaker passes the old parameters only to the stop. Systole passes them to every action on the running service. */
+/** After a change, Pacemaker passes the new parameters to a demotion, and sometimes to the stop. Systole passes those of the start. */
 function parametersAsStarted(): Rewriter {
   const started = new Map<string, Call["variables"]>();
   return (call) => {
@@ -46,9 +48,9 @@ function parametersAsStarted(): Rewriter {
     const instance = instanceOf(call);
     if (["start", "migrate_from", "reload-agent"].includes(call.action))
       started.set(instance, { OCF_RESKEY_fixed, OCF_RESKEY_tunable });
+    const parameters = ["demote", "stop"].includes(call.action) ? started.get(instance) : undefined;
     if (call.action === "stop") started.delete(instance);
-    const keeps = ["promote", "demote", "notify", "migrate_to"].includes(call.action);
-    return keeps ? withVariables(call, started.get(instance) ?? {}) : call;
+    return withVariables(call, parameters ?? {});
   };
 }
 
@@ -64,9 +66,16 @@ export interface Expectation extends Observation {
   readonly classes: readonly string[];
 }
 
-export function expectationsOf({ observations }: Recording): Expectation[] {
+/** While it probes again, Pacemaker may restart what depends on the resource. Systole waits for the probes, and then has nothing to do. */
+function isNeedlessRecovery({ calls, instances }: Observation, before: Observation | undefined): boolean {
+  const isQuery = ({ action }: Call) => action === "probe" || action === "monitor";
+  const isHealthy = calls.every(({ code }) => [0, 7, 8].includes(code));
+  return isHealthy && !calls.every(isQuery) && isDeepStrictEqual(instances, before?.instances);
+}
+
+export function expectationsOf({ observations }: Recording, { steps }: Sequence): Expectation[] {
   const rewriters = Object.entries(KNOWN).map(([name, make]) => ({ name, rewrite: make() }));
-  return observations.map((observation) => {
+  return observations.map((observation, index) => {
     let { calls } = observation;
     const classes: string[] = [];
     for (const { name, rewrite } of rewriters) {
@@ -74,6 +83,30 @@ export function expectationsOf({ observations }: Recording): Expectation[] {
       if (rewritten.some((call, at) => call !== calls[at])) classes.push(name);
       calls = rewritten.filter((call) => call !== undefined);
     }
+    const step = steps[index - 1];
+    const isCleanup = step?.type === "pcs" && ["cleanup", "refresh"].includes(step.args[1] ?? "");
+    if (isCleanup && isNeedlessRecovery(observation, observations[index - 1])) {
+      calls = calls.filter(({ action }) => action === "probe");
+      classes.push("no restart during a cleanup");
+    }
     return { ...observation, calls, classes };
   });
+}
+
+/** The class that excuses a difference in `fact`, for the two that no rewriting can express. `before` is Systole's previous step. */
+export function excuseFor(fact: string, { calls }: Observation, before: Observation | undefined): string | undefined {
+  const isAboutNotifications = /^(notifications|order) of |^variable \S+ in (pre|post)-|^variable \S+_notify_/.test(
+    fact,
+  );
+  const fences = calls.filter(({ resource }) => resource === "fence");
+  // A coordinator that has to be fenced does not live to record that. Its successor repeats the fence, and the notifications that go with it.
+  const coordinator = before && `n${parseXml(before.cib).attributes["dc-uuid"]}`;
+  const isRepeated = fences.length === 2 && fences.every(({ node }) => node === coordinator);
+  if (isRepeated && (fact === "calls of fence" || isAboutNotifications)) return "repeated fence of the coordinator";
+  // If the stop after a demotion fails, Pacemaker takes the instance for promoted again, and announces its demotion once more.
+  const failed = calls.find(({ action, code }) => action === "stop" && code !== 0);
+  const isDemoted = failed && calls.some((call) => call.action === "demote" && instanceOf(call) === instanceOf(failed));
+  if (isDemoted && isAboutNotifications && fact.includes(` of ${failed.resource} on `))
+    return "demotion announced once";
+  return undefined;
 }

@@ -1,7 +1,18 @@
 // Three machines in namespaces (../shared/lab/real-cluster), with the recording agents, a power switch, and either cluster manager.
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { closeSync, cpSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { eventually } from "../../eventually.ts";
 import { LAB } from "../../interop/fence-harness.ts";
@@ -21,8 +32,12 @@ export interface Outcome {
 function run(program: string, args: readonly string[], env: Readonly<Record<string, string>>): Promise<Outcome> {
   // In a session of its own, as on a real machine. The kernel shares CPU time by session, so labs would otherwise wait for each other.
   return new Promise((resolve) => {
-    execFile("setsid", [program, ...args], { env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 24 }, (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : typeof error.code === "number" ? error.code : -1, stdout, stderr }),
+    execFile(
+      "setsid",
+      [program, ...args],
+      { env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 24 },
+      (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : typeof error.code === "number" ? error.code : -1, stdout, stderr }),
     );
   });
 }
@@ -139,7 +154,11 @@ export class Lab {
   #startManager(node: string): void {
     const log = openSync(join(this.directory, `${node}.log`), "a");
     const command = ["sh", "-c", `echo $$ >/run/manager.pid; exec ${this.#manager.daemon}`];
-    const daemon = spawn("nsenter", [...this.#enter(node), ...command], { env: { PATH }, detached: true, stdio: ["ignore", log, log] });
+    const daemon = spawn("nsenter", [...this.#enter(node), ...command], {
+      env: { PATH },
+      detached: true,
+      stdio: ["ignore", log, log],
+    });
     closeSync(log);
     this.#daemons.set(node, daemon);
   }

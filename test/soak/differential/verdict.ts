@@ -1,7 +1,7 @@
 // Compares Systole's recording of a sequence with Pacemaker's, step by step.
 
 import { type Facts, factsOf, formatCall } from "./facts.ts";
-import { type Expectation, expectationsOf } from "./known.ts";
+import { type Expectation, excuseFor, expectationsOf } from "./known.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import { plansFor } from "./schedulers.ts";
 import { formatStep, type Sequence } from "./sequence.ts";
@@ -43,15 +43,20 @@ function disputedResources({ inputs }: Observation): Set<string> {
   return new Set(disputed.map(({ resource }) => resource));
 }
 
-function compareStep(theirs: Expectation, ours: Observation, { cloned }: Sequence) {
+function compareStep(theirs: Expectation, ours: Observation, before: Observation | undefined, { cloned }: Sequence) {
   const differences = differencesOf(factsOf(theirs, cloned), factsOf(ours, cloned));
-  const disputed = differences.length === 0 ? new Set() : disputedResources(theirs);
-  const unexplained = differences.filter(({ fact }) => !fact.split(/[ #-]/).some((word) => disputed.has(word)));
-  return {
-    classes: unexplained.length < differences.length ? [...theirs.classes, SCHEDULER] : theirs.classes,
-    unexplained,
-    hasDiverged: differences.some(({ fact }) => STATE.test(fact)),
+  const classes = new Set(theirs.classes);
+  let disputed: Set<string> | undefined;
+  const isDisputed = (fact: string): boolean => {
+    disputed ??= disputedResources(theirs);
+    return fact.split(/[ #-]/).some((word) => disputed?.has(word));
   };
+  const unexplained = differences.filter(({ fact }) => {
+    const name = excuseFor(fact, ours, before) ?? (isDisputed(fact) ? SCHEDULER : undefined);
+    if (name !== undefined) classes.add(name);
+    return name === undefined;
+  });
+  return { classes, unexplained, hasDiverged: differences.some(({ fact }) => STATE.test(fact)) };
 }
 
 /** Different calls entail different variables, which would bury them. */
@@ -67,15 +72,17 @@ export function judge(sequence: Sequence, pacemaker: readonly Recording[], systo
   const classes = new Set<string>();
   const problems = systole.failure === undefined ? [] : [`Systole failed at ${systole.failure}`];
   if (pacemaker.length === 0) problems.push("Pacemaker has not completed the sequence");
-  let candidates = pacemaker.map(expectationsOf);
+  let candidates = pacemaker.map((recording) => expectationsOf(recording, sequence));
   let comparedSteps = 0;
   for (const [index, ours] of systole.observations.entries()) {
     const results = candidates.flatMap((recording) => {
       const theirs = recording[index];
-      return theirs === undefined ? [] : [{ recording, ...compareStep(theirs, ours, sequence) }];
+      return theirs === undefined
+        ? []
+        : [{ recording, ...compareStep(theirs, ours, systole.observations[index - 1], sequence) }];
     });
     const [closest] = results.sort(
-      (a, b) => a.unexplained.length - b.unexplained.length || a.classes.length - b.classes.length,
+      (a, b) => a.unexplained.length - b.unexplained.length || a.classes.size - b.classes.size,
     );
     if (closest === undefined) break;
     comparedSteps += 1;

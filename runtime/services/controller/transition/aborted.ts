@@ -39,8 +39,8 @@ export class AbortedTransitions {
    * True for an action of a clone with notifications, if its own transition will send those that follow. A new plan must not adopt it: that plan takes the
    * action for not begun, and would pass outdated lists of instances to all later calls.
    */
-  notifiesOf({ transition, operation }: PendingOperation): boolean {
-    return hasNotifications(operation) && this.#runs.has(transition);
+  notifiesOf({ transition, actionId, operation }: PendingOperation): boolean {
+    return hasNotifications(operation) && this.#runs.get(transition)?.isAwaited(actionId) === true;
   }
 
   get candidates(): readonly { readonly run: TransitionRun; readonly action: GraphAction }[] {

@@ -99,6 +99,11 @@ export class TransitionRun {
     return state === "started" || state === "confirmed" || state === "failed";
   }
 
+  /** True if an action that can still start waits for this one. */
+  isAwaited(id: number): boolean {
+    return this.#dependents.get(id)?.some(({ state }) => state === "waiting") === true;
+  }
+
   /** Ready or running. */
   isOpen(id: number): boolean {
     const state = this.#steps.get(id)?.state;

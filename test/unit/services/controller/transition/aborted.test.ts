@@ -67,3 +67,11 @@ test("a plan made while a clone with notifications starts is not run: its lists 
   for (const at of [0, 1, 2, 3]) harness.result(at);
   assert.deepEqual(harness.operations, [...STARTS, ...NOTIFICATIONS, "n2 promote c"]);
 });
+
+test("in a cloned group, the new plan adopts the starts and notifies: the abort has cut off the old notifications", () => {
+  const plan = startAndPromote("heartbeat").map((step) => (step.id === 3 ? { ...step, priority: 0 } : step));
+  const harness = started(plan, plan);
+  harness.configurationChanges();
+  for (const at of [0, 1]) harness.result(at);
+  assert.deepEqual(harness.operations, [...STARTS, ...NOTIFICATIONS]);
+});
