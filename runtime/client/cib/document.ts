@@ -6,6 +6,7 @@ import { formatVersion, versionOf, withToolFeatureSet, withVersion } from "../..
 import type { CibVersion } from "../../kernel/messages.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
@@ -56,7 +57,9 @@ export async function replaceConfiguration(
   if (wanted === undefined) throw refused("invalid", "There is no <configuration> to apply.");
   const { version, cib } = await queryCib(session);
   const running = childNamed(cib, "configuration");
-  const { cib: guarded, kept } = keepSafetyState(withChildren(cib, [wanted]), cib);
+  const safe = keepSafetyState(withChildren(cib, [wanted]), cib);
+  const { cib: guarded, kept: fences } = keepDrbdFences(safe.cib, cib);
+  const kept = [...safe.kept, ...fences];
   const element = childNamed(guarded, "configuration") ?? wanted;
   const changes = running === undefined ? [] : diffElements(running, element);
   refuseRedacted(changes, source);

@@ -1,7 +1,7 @@
 // Answers a fence request of dlm_controld. DLM releases the locks of the failed node when this returns, so it returns only for an observed fence.
 //
 // The cluster loses a node at the same moment as DLM, and fences it by itself, with the delays that decide a fence race. So this waits, and requests a
-// fence only if the cluster sees no need for one. It never gives up: after a failure, DLM would block its file systems until "dlm_tool fence_ack".
+// fence only if the cluster does not. It never gives up: after a failure, DLM would block its file systems until "dlm_tool fence_ack".
 
 import type { CorosyncNode } from "../../../sdk/corosync.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -15,6 +15,8 @@ import { fulfils } from "./request.ts";
 
 /** Time for the cluster to notice the loss that Corosync has reported to both. Also the pause between two requests. */
 const NOTICE_MS = 15_000;
+/** Time for the cluster's own fence to begin, and for a fence race to be decided. In maintenance it never begins. */
+const LOST_MS = 60_000;
 /** Time for the cluster to start DLM on a machine that has rebooted by itself. dlm_controld then ends its request. */
 const REJOIN_MS = 120_000;
 /** Records have the coordinator's time. One that appears during the wait is allowed this much; an older one is history that this node has only now learned. */
@@ -43,6 +45,7 @@ export class DlmFence {
   readonly #failedEpochMs: number;
   /** The start times of the fences in the first report. */
   #earlier: ReadonlySet<number> | undefined;
+  #wasLost = false;
   #requestAtMs: number;
 
   constructor(node: string, failedEpochMs: number, nowMs: number) {
@@ -60,8 +63,9 @@ export class DlmFence {
     // An earlier fence says nothing about a node that is unaccounted for, whatever the clocks say.
     const isLost = this.#isLost(report);
     if (!isLost && fences.some(isLater)) return "fenced";
-    if (isLost) this.#requestAtMs = nowMs + REJOIN_MS;
-    if (report.standing?.primary !== true || nowMs < this.#requestAtMs) return "wait";
+    if (isLost !== this.#wasLost) this.#requestAtMs = nowMs + (isLost ? LOST_MS : REJOIN_MS);
+    this.#wasLost = isLost;
+    if (report.standing?.quorate !== true || nowMs < this.#requestAtMs) return "wait";
     this.#requestAtMs = nowMs + NOTICE_MS;
     return "request";
   }

@@ -6,7 +6,8 @@
 import { fence } from "../../client/fencing.ts";
 import { queryReport, type Session } from "../../client/session.ts";
 import { nowMs } from "../../os/clock.ts";
-import { hasCode, SystoleError } from "../../os/errors.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { poll } from "../../os/poll.ts";
 import type { FenceAction, FenceRecord } from "../../services/fencer/types.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -28,17 +29,25 @@ export function fulfils(record: FenceRecord, { node, action }: Omit<FenceRequest
 
 /** @throws ToolError or SystoleError unless the fence was observed */
 export async function requestFence(session: Session, request: FenceRequest): Promise<void> {
-  const { node, action, timeoutMs } = request;
+  const { action, timeoutMs } = request;
   const deadlineMs = nowMs() + timeoutMs;
-  const finished = async () =>
-    (await queryReport(session)).fencingHistory.filter((one) => one.state !== "pending" && hasTarget(one, node));
-  const known = new Set((await finished()).map(({ epochMs }) => epochMs));
-  const added = async () => (await finished()).filter(({ epochMs }) => !known.has(epochMs));
-  const signal = AbortSignal.timeout(timeoutMs);
-  const response = await fence(session, node, { action, signal }).catch((error: unknown) => {
-    if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
-    throw hasCode(error, "not-found") ? new ToolError("noSuchObject", error.message) : error;
-  });
+  let { node } = request;
+  let known: ReadonlySet<number> = new Set();
+  const added = async () =>
+    (await queryReport(session)).fencingHistory.filter(
+      (record) => record.state !== "pending" && hasTarget(record, node) && !known.has(record.epochMs),
+    );
+  const confirmNode = async (exactName: string): Promise<boolean> => {
+    node = exactName;
+    known = new Set((await added()).map(({ epochMs }) => epochMs));
+    return true;
+  };
+  const response = await withDeadline(timeoutMs, (signal) =>
+    fence(session, node, { action, signal, confirmNode }).catch((error: unknown) => {
+      if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
+      throw error;
+    }),
+  );
   const records = await poll(
     async () => {
       const found = await added();
@@ -50,7 +59,7 @@ export async function requestFence(session: Session, request: FenceRequest): Pro
     const text = `No outcome after ${timeoutMs / 1000} s. The request may still be carried out: see "stonith_admin --history ${node} --verbose".`;
     throw new ToolError("timeout", text);
   }
-  if (records.some((record) => fulfils(record, request))) return;
+  if (records.some((record) => fulfils(record, { node, action }))) return;
   const failure = records.findLast(({ state }) => state === "failed")?.text;
   throw new ToolError("error", failure ?? response ?? `Another fencing action on ${node} has taken its place.`);
 }

@@ -5,7 +5,7 @@ import { confirmFenced } from "../../client/fencing.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import type { FenceAction } from "../../services/fencer/types.ts";
-import { ToolError, toToolError } from "../exit-codes.ts";
+import { type Exit, ToolError, toToolError } from "../exit-codes.ts";
 import { cleanupEdits, completedEpochMs, hasTarget } from "../fencing/events.ts";
 import { deregisterLevel, registerLevel } from "../fencing/levels.ts";
 import {
@@ -14,13 +14,15 @@ import {
   printDevices,
   printHistory,
   printLastFenced,
+  printList,
   printTargets,
 } from "../fencing/queries.ts";
 import { fulfils, requestFence } from "../fencing/request.ts";
 import type { Options } from "../options.ts";
 import { type CommonOption, defineTool } from "../tool.ts";
 
-const DEFAULT_TIMEOUT_MS = 120_000;
+/** Covers several fencing levels, or a watchdog. The devices' own timeouts usually end a fence long before. */
+const DEFAULT_TIMEOUT_MS = 600_000;
 /** Timers overflow after 24 days. */
 const MAX_DURATION_MS = 86_400_000;
 
@@ -33,6 +35,9 @@ const COMMANDS = {
   last: { aliases: "h", value: "NODE", help: "Show when a node was last fenced" },
   list: { aliases: "l", value: "NODE", help: "List the devices that can fence a node" },
   "list-registered": { aliases: "L", help: "List the enabled devices" },
+  "list-installed": { aliases: "I", help: "List the fence agents of this machine, and Systole's own" },
+  metadata: { aliases: "M", help: "Show the metadata of --agent" },
+  validate: { aliases: "K", help: "Check the parameters for --agent" },
   "list-targets": { aliases: "s", value: "DEVICE", help: "List the nodes that a device is used for" },
   query: { aliases: "Q", value: "DEVICE", help: "Check that a device reads the power state of its nodes" },
   "register-level": { aliases: "r", value: "TARGET", help: "Add a fencing level for NAME, @PATTERN or ATTR=VALUE" },
@@ -43,11 +48,14 @@ const OPTIONS = {
   ...COMMANDS,
   cleanup: { aliases: "c", help: "With --history, clear the finished events" },
   broadcast: { aliases: "b", help: "With --history. Every node has the whole history already" },
-  quiet: { aliases: "q", help: "With --history, show only the time, in seconds since 1970" },
+  quiet: { aliases: "q", help: "With --history, show only the time, in seconds since 1970. With --validate, nothing" },
   "as-node-id": { aliases: "n", help: "With --last, NODE is an id" },
+  agent: { aliases: "a", value: "AGENT", help: "A fence agent, such as fence_ipmilan or systole/ipmi" },
+  option: { aliases: "o", value: "NAME=VALUE", help: "A parameter for --validate; may be repeated" },
+  "env-option": { aliases: "e", value: "NAME", help: "The same, with the value of the variable OCF_RESKEY_NAME" },
   index: { aliases: "i", value: "LEVEL", help: "The number of a fencing level, 1 to 9" },
   device: { aliases: "v", value: "DEVICE", help: "A device of the fencing level; may be repeated" },
-  timeout: { aliases: "t", value: "SECONDS", help: "How long to wait for a fence (default: 120)" },
+  timeout: { aliases: "t", value: "SECONDS", help: "How long to wait for a fence (default: 600)" },
   tolerance: { value: "SECONDS", help: "Do nothing if the same fence has succeeded within this time" },
   delay: { aliases: "y", value: "SECONDS", help: "Wait before the fence, in addition to the device's delay" },
   tag: { aliases: "T", value: "TAG", help: "Add this to the caller's name in the events" },
@@ -123,7 +131,40 @@ function indexOf(options: Given): string {
   return index;
 }
 
-const RUN: Readonly<Record<Command, (value: string, options: Given, output: Output) => Promise<unknown>>> = {
+function agentOf(options: Given): string {
+  const agent = options.get("agent");
+  if (agent === undefined) throw new ToolError("usage", "Name the fence agent with --agent.");
+  return agent;
+}
+
+async function runMetadata(options: Given, output: Output): Promise<void> {
+  const { agentMetadata } = await import("../agents/metadata.ts");
+  const text = await agentMetadata(`stonith:${agentOf(options)}`, output);
+  const wrapped = `<metadata><![CDATA[${text.replaceAll("]]>", "]]]]><![CDATA[>")}]]></metadata>\n`;
+  output.print(output.isXml ? wrapped : text);
+}
+
+async function runValidate(options: Given, output: Output): Promise<Exit> {
+  const fromEnvironment = options.all("env-option").map((name) => {
+    const value = output.process().env[`OCF_RESKEY_${name}`];
+    if (value === undefined) throw new ToolError("usage", `The variable OCF_RESKEY_${name} is not set.`);
+    return `${name}=${value}`;
+  });
+  const pairs = [...options.all("option"), ...fromEnvironment].map((text) => {
+    // An agent reads one parameter from each line.
+    const [, name, value = ""] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
+    if (name === undefined) throw new ToolError("usage", "A parameter must be NAME=VALUE, on one line.");
+    return [name, value] as const;
+  });
+  const device = { agent: agentOf(options), id: options.get("device"), parameters: Object.fromEntries(pairs) };
+  const { validateDevice } = await import("../fencing/validate.ts");
+  const silent = options.has("quiet") && !output.isXml ? { print: () => {}, printError: () => {} } : {};
+  return validateDevice(device, durationMs(options, "timeout") || DEFAULT_TIMEOUT_MS, { ...output, ...silent });
+}
+
+const RUN: Readonly<
+  Record<Exclude<Command, "validate">, (value: string, options: Given, output: Output) => Promise<unknown>>
+> = {
   fence: (...call) => runFence("off", ...call),
   reboot: (...call) => runFence("reboot", ...call),
   unfence: (...call) => runFence("on", ...call),
@@ -132,6 +173,11 @@ const RUN: Readonly<Record<Command, (value: string, options: Given, output: Outp
   last: (node, options, output) => printLastFenced(output, node, options.has("as-node-id")),
   list: (node, _, output) => printDevices(output, node),
   "list-registered": (_, __, output) => printDevices(output),
+  "list-installed": async (_, __, output) => {
+    const { listAgents } = await import("../agents/lists.ts");
+    printList(output, "installed fence devices", "device", await listAgents("stonith", undefined, output));
+  },
+  metadata: (_, options, output) => runMetadata(options, output),
   "list-targets": (device, _, output) => printTargets(output, device),
   query: (device, _, output) => checkDevice(output, device),
   "register-level": (target, options, { cib }) => {
@@ -156,6 +202,7 @@ export const tool = defineTool({
   run: async (options, context) => {
     const command = commandOf(options);
     const output = { ...context, isXml: options.get("output-as") === "xml" };
+    if (command === "validate") return runValidate(options, output);
     await RUN[command](options.get(command) ?? "", options, output);
     return "ok";
   },

@@ -9,6 +9,11 @@ const UNIT_GROUP = "/sys/fs/cgroup/system.slice/systole.service";
 /** Enough to show that the service works, and to have something to lose. */
 const RECORDS_PER_STEP = 20;
 
+export interface Scene {
+  readonly cluster: Cluster;
+  readonly checks: Checks;
+}
+
 export class Checks {
   readonly faults: string[] = [];
   readonly figures = { checks: 0, acknowledged: 0, lost: 0, onRoot: 0 };

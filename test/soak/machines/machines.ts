@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { textOption } from "../../bench/options.ts";
 import { missing } from "../../interop/agent-harness.ts";
-import { Checks } from "./checks.ts";
+import { Checks, type Scene } from "./checks.ts";
 import { Cluster } from "./cluster.ts";
 import { Lab, note, PROJECT, TOOL } from "./lab.ts";
-import { SCENARIOS, type Scene } from "./scenarios.ts";
+import { SCENARIOS } from "./scenarios.ts";
 import { offerPackage, prepareBase, prepareImage, prepareRelease } from "./setup.ts";
 
 const USAGE = `usage: npm run soak -- machines [--scenarios ${Object.keys(SCENARIOS)}] [--directory FOLDER] [--package FILE] [--keep]
@@ -20,6 +20,8 @@ const PROGRAMS = {
   "qemu-img": "qemu-utils",
   "dpkg-scanpackages": "dpkg-dev",
   mmdebstrap: "mmdebstrap",
+  pacemakerd: "pacemaker",
+  pcs: "pcs",
   sbd: "sbd",
   socat: "socat",
   ssh: "openssh-client",
@@ -28,6 +30,8 @@ const PROGRAMS = {
 type Name = keyof typeof SCENARIOS;
 
 const isName = (name: string): name is Name => Object.hasOwn(SCENARIOS, name);
+
+const installsBuild = (name: Name): boolean => ["install", "upgrade", "gfs2"].includes(name);
 
 function refuse(reason: string): false {
   process.stderr.write(`${reason}\n`);
@@ -41,7 +45,7 @@ export async function machines(options: readonly string[]): Promise<boolean> {
   const obstacle = existsSync(TOOL) ? missing(PROGRAMS) : `missing: ${TOOL}`;
   if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
   const lab = new Lab(resolve(textOption(options, "directory") ?? join(tmpdir(), "systole-machines")));
-  const installs = names.includes("install") || names.includes("upgrade");
+  const installs = names.some(installsBuild);
   const keepsGuests = options.includes("--keep");
   const cluster = new Cluster(lab);
   const checks = new Checks(cluster);
@@ -77,7 +81,7 @@ async function play(name: Name, scene: Scene): Promise<boolean> {
   note(`--- ${name}`);
   let hasEnded = false;
   try {
-    if (name !== "install" && name !== "upgrade") {
+    if (!installsBuild(name)) {
       if (await cluster.nodes[0].isOff()) await cluster.resume("installed");
       await cluster.settled();
     }

@@ -1,8 +1,9 @@
-// The scenarios. Each but `install` and `upgrade` begins with a settled cluster of this build.
+// The scenarios. Each but `install`, `upgrade` and `gfs2` begins with a settled cluster of this build.
 
-import { type Checks, lines, mainPid, sandboxGroups, served } from "./checks.ts";
+import { lines, mainPid, type Scene, sandboxGroups, served } from "./checks.ts";
 import type { Client } from "./client.ts";
-import { type Cluster, type Placement, primitives } from "./cluster.ts";
+import { type Placement, primitives } from "./cluster.ts";
+import { gfs2 } from "./cluster-file-system.ts";
 import {
   configuration,
   LEDGER_FILE,
@@ -15,11 +16,6 @@ import {
 } from "./configuration.ts";
 import { type Guest, until } from "./lab.ts";
 import { BUILD_PACKAGE, foundCluster, installPackage } from "./setup.ts";
-
-export interface Scene {
-  readonly cluster: Cluster;
-  readonly checks: Checks;
-}
 
 type Fault = (scene: Scene, placement: Placement, client: Client) => Promise<void>;
 
@@ -194,6 +190,7 @@ export const SCENARIOS = {
   watchdog: (scene) => withStorage(scene, "disk", freezeNode),
   nfs,
   drbd: (scene) => withStorage(scene, "drbd", onWholeMirror(cutPower), onWholeMirror(shutDown("reboot"))),
+  gfs2,
   restart,
   upgrade,
 } satisfies Record<string, (scene: Scene) => Promise<void>>;

@@ -10,10 +10,11 @@ import { execute, type Guest, type Lab, note, PROJECT } from "./lab.ts";
 export const RELEASE = "5ee2072";
 /** The packages, as the guests see them. */
 export const BUILD_PACKAGE = "/srv/packages/build/systole.deb";
+export const TOOLS_PACKAGE = "/srv/packages/build/tools.deb";
 const RELEASE_PACKAGE = "/srv/packages/release/systole.deb";
 
 const NODE_PACKAGES = "nfs-common drbd-utils";
-const APT_INSTALL = "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq -y";
+export const APT_INSTALL = "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq -y";
 
 const LEDGER_UNIT = `[Service]\nExecStart=perl /usr/local/lib/ledger.pl ${SERVICE_ADDRESS} ${LEDGER_FILE}\n`;
 
@@ -32,6 +33,10 @@ export async function offerPackage(lab: Lab, kind: "build" | "release", source: 
     const version = kind === "release" ? `0.1.0~${RELEASE}` : `0.1.0+soak${Date.now()}`;
     await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", directory], "", source);
     renameSync(join(directory, `systole_${version}_amd64.deb`), file);
+    if (kind === "build") {
+      renameSync(join(directory, `systole-pacemaker-tools_${version}_all.deb`), join(directory, "tools.deb"));
+      await lab.tool(["packages", "pacemaker-common"]);
+    }
   } else copyFileSync(ready, file);
   const fields = await execute("dpkg-deb", ["--field", file, "Depends", "Recommends"]);
   const wanted = fields.replace(/^\w+:/gm, ",");

@@ -42,6 +42,13 @@ test("a lost node is left to the cluster's own fence, and no earlier fence stand
   assert.equal(fence.next(report("down", [{}, { epochMs: FAILED_MS + 1 }]), HOUR_MS), "fenced");
 });
 
+test("a lost node that the cluster does not fence, as in maintenance, is fenced on request", () => {
+  const fence = begin();
+  assert.equal(fence.next(report("lost"), 0), "wait");
+  assert.equal(fence.next(report("lost"), 30_000), "wait");
+  assert.equal(fence.next(report("lost"), HOUR_MS), "request");
+});
+
 test("a fence that ends during the wait counts although the coordinator's clock is behind; old history does not", () => {
   const fence = begin();
   assert.equal(fence.next(report("lost"), 0), "wait");
