@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { variablesOf } from "./facts.ts";
+import { withLostPostStops } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import type { Sequence } from "./sequence.ts";
 
@@ -10,6 +11,8 @@ import type { Sequence } from "./sequence.ts";
 type Rewriter = (call: Call) => Call | undefined;
 
 const instanceOf = ({ resource, node }: Call): string => `${resource} ${node}`;
+
+const coordinatorIn = (step: Observation | undefined) => step && `n${parseXml(step.cib).attributes["dc-uuid"]}`;
 
 function withVariables(call: Call, changes: Call["variables"]): Call {
   const variables = { ...call.variables, ...changes };
@@ -89,7 +92,9 @@ export function expectationsOf({ observations }: Recording, { steps }: Sequence)
       calls = calls.filter(({ action }) => action === "probe");
       classes.push("no restart during a cleanup");
     }
-    return { ...observation, calls, classes };
+    const completed = withLostPostStops(calls, coordinatorIn(observations[index - 1]));
+    if (completed.length > calls.length) classes.push("post-stop lost with the coordinator");
+    return { ...observation, calls: completed, classes };
   });
 }
 
@@ -100,7 +105,7 @@ export function excuseFor(fact: string, { calls }: Observation, before: Observat
   );
   const fences = calls.filter(({ resource }) => resource === "fence");
   // A coordinator that has to be fenced does not live to record that. Its successor repeats the fence, and the notifications that go with it.
-  const coordinator = before && `n${parseXml(before.cib).attributes["dc-uuid"]}`;
+  const coordinator = coordinatorIn(before);
   const isRepeated = fences.length === 2 && fences.every(({ node }) => node === coordinator);
   if (isRepeated && (fact === "calls of fence" || isAboutNotifications)) return "repeated fence of the coordinator";
   // If the stop after a demotion fails, Pacemaker takes the instance for promoted again, and announces its demotion once more.

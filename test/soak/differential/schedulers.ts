@@ -32,15 +32,18 @@ function callsIn(graph: Element): Call[] {
   });
 }
 
+export function pacemakerPlanFor(cib: string): Call[] {
+  const command = "crm_simulate --xml-pipe --run --quiet --save-graph /dev/fd/3 3>&1 >/dev/null | cat";
+  return callsIn(parseXml(execFileSync("sh", ["-c", command], { input: cib, encoding: "utf8", stdio: "pipe" })));
+}
+
 /** `input` is as in a recording. */
 export function plansFor(input: string): Plans {
   const text = readText(Buffer.from(input, "base64"), MAX_INPUT_BYTES);
-  const command = "crm_simulate --xml-pipe --run --quiet --save-graph /dev/fd/3 3>&1 >/dev/null | cat";
-  const theirs = execFileSync("sh", ["-c", command], { input: text, encoding: "utf8", stdio: "pipe" });
   const cib = parseXml(text);
   const { graph } = schedule(upgradeCib(cib), {
     nowEpochSeconds: Number(cib.attributes["execution-date"]),
     md5Hex: (parameters) => createHash("md5").update(parameters).digest("hex"),
   });
-  return { pacemaker: callsIn(parseXml(theirs)), systole: callsIn(transitionElement(graph, 0)) };
+  return { pacemaker: pacemakerPlanFor(text), systole: callsIn(transitionElement(graph, 0)) };
 }

@@ -2,9 +2,10 @@
 
 import { type Facts, factsOf, formatCall } from "./facts.ts";
 import { type Expectation, excuseFor, expectationsOf } from "./known.ts";
+import { type Difference, raceFor, withoutPostponedCalls } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import { plansFor } from "./schedulers.ts";
-import { formatStep, type Sequence } from "./sequence.ts";
+import { formatStep, type Sequence, type Step } from "./sequence.ts";
 
 const SCHEDULER = "scheduler of 2.1.5";
 
@@ -20,10 +21,13 @@ export interface Verdict {
   readonly problems: readonly string[];
 }
 
-interface Difference {
-  readonly fact: string;
-  readonly pacemaker: string | undefined;
-  readonly systole: string | undefined;
+/** What led to a step. */
+interface Prelude {
+  readonly sequence: Sequence;
+  readonly step: Step | undefined;
+  /** The previous observation of each manager. */
+  readonly pacemaker: Observation | undefined;
+  readonly systole: Observation | undefined;
 }
 
 function differencesOf(pacemaker: Facts, systole: Facts): Difference[] {
@@ -43,7 +47,8 @@ function disputedResources({ inputs }: Observation): Set<string> {
   return new Set(disputed.map(({ resource }) => resource));
 }
 
-function compareStep(theirs: Expectation, ours: Observation, before: Observation | undefined, { cloned }: Sequence) {
+function compareFacts(theirs: Expectation, ours: Observation, { sequence: { cloned }, step, ...before }: Prelude) {
+  const isRestartDue = step?.type === "pcs" && step.args.some((arg) => arg.startsWith("fixed="));
   const differences = differencesOf(factsOf(theirs, cloned), factsOf(ours, cloned));
   const classes = new Set(theirs.classes);
   let disputed: Set<string> | undefined;
@@ -51,12 +56,27 @@ function compareStep(theirs: Expectation, ours: Observation, before: Observation
     disputed ??= disputedResources(theirs);
     return fact.split(/[ #-]/).some((word) => disputed?.has(word));
   };
-  const unexplained = differences.filter(({ fact }) => {
-    const name = excuseFor(fact, ours, before) ?? (isDisputed(fact) ? SCHEDULER : undefined);
+  const unexplained = differences.filter((difference) => {
+    const { fact } = difference;
+    const name =
+      excuseFor(fact, ours, before.systole) ??
+      raceFor(difference, { theirs, ours, before: before.pacemaker, isRestartDue }) ??
+      (isDisputed(fact) ? SCHEDULER : undefined);
     if (name !== undefined) classes.add(name);
     return name === undefined;
   });
   return { classes, unexplained, hasDiverged: differences.some(({ fact }) => STATE.test(fact)) };
+}
+
+function compareStep(theirs: Expectation, ours: Observation, prelude: Prelude) {
+  const result = compareFacts(theirs, ours, prelude);
+  const shorter = result.unexplained.length > 0 ? withoutPostponedCalls(theirs, ours) : undefined;
+  if (shorter === undefined) return result;
+  const { classes, unexplained } = compareFacts(theirs, shorter, prelude);
+  // Pacemaker does the work in a later step, mixed with that step's own.
+  return unexplained.length > 0
+    ? result
+    : { classes: classes.add("postponed by Pacemaker"), unexplained, hasDiverged: true };
 }
 
 /** Different calls entail different variables, which would bury them. */
@@ -77,9 +97,9 @@ export function judge(sequence: Sequence, pacemaker: readonly Recording[], systo
   for (const [index, ours] of systole.observations.entries()) {
     const results = candidates.flatMap((recording) => {
       const theirs = recording[index];
-      return theirs === undefined
-        ? []
-        : [{ recording, ...compareStep(theirs, ours, systole.observations[index - 1], sequence) }];
+      const before = { pacemaker: recording[index - 1], systole: systole.observations[index - 1] };
+      const prelude = { sequence, step: sequence.steps[index - 1], ...before };
+      return theirs === undefined ? [] : [{ recording, ...compareStep(theirs, ours, prelude) }];
     });
     const [closest] = results.sort(
       (a, b) => a.unexplained.length - b.unexplained.length || a.classes.size - b.classes.size,

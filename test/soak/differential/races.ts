@@ -1,0 +1,100 @@
+// Differences that are not a decision of ours: faults of Pacemaker 2.1.5, and the moment at which each manager makes a new plan.
+
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { childNamed } from "../../../runtime/kernel/cib/element.ts";
+import { historyOf } from "../../../runtime/services/controller/status/history.ts";
+import { formatCall } from "./facts.ts";
+import type { Call, Observation } from "./recording.ts";
+import { pacemakerPlanFor } from "./schedulers.ts";
+
+const NOTIFY = "OCF_RESKEY_CRM_meta_notify_";
+
+export interface Difference {
+  readonly fact: string;
+  readonly pacemaker: string | undefined;
+  readonly systole: string | undefined;
+}
+
+const words = (text = ""): string[] => text.split(" ").filter((word) => word !== "");
+const isSameInstance = (a: Call, b: Call): boolean => a.resource === b.resource && a.node === b.node;
+
+/** Pacemaker's coordinator dies of its own fence before the post-notification. Its successor finds the node fenced, and plans none. */
+export function withLostPostStops(calls: readonly Call[], coordinator: string | undefined): readonly Call[] {
+  if (!calls.some(({ resource, node }) => resource === "fence" && node === coordinator)) return calls;
+  const post = { [`${NOTIFY}type`]: "post", [`${NOTIFY}key_type`]: "post", [`${NOTIFY}key_operation`]: "stonith" };
+  return calls.flatMap((call, at) => {
+    const isLost =
+      formatCall(call) === "pre-stop" &&
+      words(call.variables[`${NOTIFY}stop_uname`]).join() === coordinator &&
+      !calls.slice(at).some((later) => isSameInstance(later, call) && formatCall(later) === "post-stop");
+    return isLost ? [call, { ...call, variables: { ...call.variables, ...post } }] : [call];
+  });
+}
+
+/**
+ * Systole plans again after a transition. Pacemaker is idle until the next event, even if its scheduler would then find work. Returns `ours` without exactly that
+ * work, or undefined if there is none, or if Systole has not done all of it.
+ */
+export function withoutPostponedCalls(theirs: Observation, ours: Observation): Observation | undefined {
+  const postponed = pacemakerPlanFor(theirs.cib).filter(({ action }) => action !== "monitor");
+  const calls = [...ours.calls];
+  for (const planned of postponed) {
+    const at = calls.findLastIndex((call) => isSameInstance(call, planned) && formatCall(call) === formatCall(planned));
+    if (at < 0) return undefined;
+    calls.splice(at, 1);
+  }
+  return postponed.length > 0 ? { ...ours, calls } : undefined;
+}
+
+/** A failed start in the history has no restart digest. Pacemaker then takes every parameter for reloadable, and the instance misses its restart. */
+function isMissedRestart({ fact, pacemaker, systole }: Difference, theirs: Observation, before?: Observation): boolean {
+  return theirs.calls.some(({ action, resource, node }) => {
+    if (action !== "reload-agent" || before === undefined) return false;
+    const history = historyOf(parseXml(before.cib), node.slice(1), resource);
+    const failure = childNamed(history, "lrm_rsc_op", `${resource}_last_failure_0`);
+    if (failure?.attributes["operation"] !== "start") return false;
+    if (fact === `calls of ${resource} on ${node}`) return pacemaker === "reload-agent" && systole === "stop start";
+    return (
+      fact.endsWith(` of ${resource} on ${node}`) ||
+      new RegExp(`^variable \\S+_notify_.* of ${resource} on `).test(fact)
+    );
+  });
+}
+
+/** A fence succeeds once the node is silent, so a new view and a new plan follow at once. Its lists no longer have the instances of that node. */
+function isListAfterFence({ fact, pacemaker, systole }: Difference, { calls }: Observation): boolean {
+  const list = /^variable \S+_notify_(\w+)_(?:resource|uname) in (?:pre-|post-)?(?:start|promote) /.exec(fact)?.[1];
+  const fenced = calls.find(({ resource }) => resource === "fence")?.node;
+  if (list === undefined || fenced === undefined) return false;
+  if (list === "inactive") return words(systole).length === words(pacemaker).length + 1;
+  const others = words(pacemaker).filter((word) => word.split("@").at(-1) !== fenced);
+  return others.join() === words(systole).join();
+}
+
+/** If a promotion score arrives while a cloned group starts, the new plan announces the remaining members to those that run. Pacemaker's would too. */
+function isGroupReplanned({ fact, pacemaker, systole }: Difference, { calls }: Observation): boolean {
+  const resource = / of (lock|store) on /.exec(fact)?.[1];
+  const labels = calls.filter((call) => ["lock", "store"].includes(call.resource)).map(formatCall);
+  const [first, last] = [labels.indexOf("start"), labels.lastIndexOf("start")];
+  const between = labels.slice(first, last);
+  if (resource === undefined || !between.includes("pre-start") || between.includes("post-start")) return false;
+  if (!calls.some((call) => call.action === "start" && "OCF_RESKEY_scores" in call.variables)) return false;
+  if (!fact.startsWith("variable "))
+    return (
+      words(systole)
+        .filter((word) => word !== "pre-start")
+        .join(" ") === pacemaker
+    );
+  return fact.includes(" in pre-start ") || /_notify_(start|active|inactive)_\w+ in (post-)?start /.test(fact);
+}
+
+/** The class that explains a difference. `before` is Pacemaker's previous step, and `isRestartDue` is true after a change of a parameter that cannot be reloaded. */
+export function raceFor(
+  difference: Difference,
+  step: { theirs: Observation; ours: Observation; before: Observation | undefined; isRestartDue: boolean },
+): string | undefined {
+  if (step.isRestartDue && isMissedRestart(difference, step.theirs, step.before)) return "restart missed by 2.1.5";
+  if (isListAfterFence(difference, step.ours)) return "new plan after a fence";
+  if (isGroupReplanned(difference, step.ours)) return "new plan during the start of a group";
+  return undefined;
+}
