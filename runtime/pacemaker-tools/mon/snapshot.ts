@@ -15,7 +15,7 @@ import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import { unpackCluster } from "../../services/scheduler/cluster.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
-import { withClusterProperties } from "../cib/presentation.ts";
+import { withClusterProperties, withFrontEndDeviceTypes } from "../cib/presentation.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
 import { fenceEvents } from "../fencing/events.ts";
@@ -28,7 +28,7 @@ export interface Snapshot {
 }
 
 export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
-  if (context.cib.isLive) return liveSnapshot(await (await context.localNode()).report());
+  if (context.cib.isLive) return liveSnapshot(await (await context.localNode()).report(), context);
   const cib = await context.cib.read();
   if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `The document is a <${cib.name}>, not a <cib>.`);
   const cluster = unpack(cib, epochMs());
@@ -44,10 +44,12 @@ function unpack(cib: Element, nowEpochMs: number): Cluster {
   return cluster;
 }
 
-export function liveSnapshot(report: StatusReport): Snapshot {
+export function liveSnapshot(report: StatusReport, { resource }: ToolContext): Snapshot {
   const configuration = configurationAt(report.cib, momentAt(report.epochMs, localZone));
   const nodes = readNodes(report.cib, report.nodes, { quorumState: report.standing, configuration });
-  const cluster = unpack(withClusterProperties(withMembership(report, nodes), report.cluster), report.epochMs);
+  const cib = withClusterProperties(withMembership(report, nodes), report.cluster);
+  // As in cibadmin, agents see the stored names of fence devices.
+  const cluster = unpack(resource === undefined ? withFrontEndDeviceTypes(cib) : cib, report.epochMs);
   for (const node of cluster.nodes) {
     for (const [name, value] of node.attributes) node.attributes.set(name, redactedAttribute(name, value));
     node.attributes.set("#feature-set", cluster.featureSet ?? "");

@@ -39,7 +39,7 @@ async function printContinuously(options: MonOptions, selection: Selection, cont
     intervalMs,
     redraws: process.stdout.isTTY && !options.has("disable-ncurses", "output-as"),
     isQuiet: options.has("quiet"),
-    format: (report) => reportText(liveSnapshot(report), options, selection),
+    format: (report) => reportText(liveSnapshot(report, context), options, selection),
   });
 }
 

@@ -66,6 +66,13 @@ test("agents find the promoted instance and the nodes in the lines of both XML f
   }
 });
 
+test("a fence device has the type that cibadmin shows to the same caller", async (t) => {
+  const { node, show } = await liveNode(t);
+  assert.match(await show("-1r"), /power\t\(stonith:systole\/dummy\)/);
+  const env = { SYSTOLE_SOCKET: node.socket, OCF_RESOURCE_INSTANCE: "web" };
+  assert.match((await callTool("crm_mon", ["-1r"], { env })).out, /power\t\(stonith:systole:dummy\)/);
+});
+
 test("sections are selected from left to right", async () => {
   for (const [line, expected] of [
     ["-1 -D --exclude=resources,failures", ["Node List:"]],
