@@ -23,7 +23,7 @@ const SMALL_CIB_ELEMENTS = 4_000;
 const PROCESS_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
-interface ToolDeps extends Pick<ApiHandlers, "status" | "request"> {
+interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list"> {
   readonly host: NodeHost;
   readonly config: NodeConfig;
 }
@@ -62,6 +62,7 @@ export async function runClusterTool(
     print: (text) => (out += text),
     printError: (text) => (err += text),
     localNode: async () => localNode(deps, { caller, agent }),
+    listPlugins: async () => await deps["plugin-list"]({}, caller),
     process: () => {
       throw new BugError(`This call of ${name} must be placed in a process`);
     },

@@ -70,9 +70,11 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
   const read = readHandlers(deps);
   const operator = operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping);
+  const pluginList = { "plugin-list": async () => ({ plugins: await plugins.list() }) };
   return {
     ...read,
     ...operator,
+    ...pluginList,
     "agent-request": (request, { user }) => {
       if (request.call.verb === "action") refuseWhenStopping();
       return handleAgentRequest(deps, { ...request, who: recordedWho(request.who, user) });
@@ -87,8 +89,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
     "cluster-tool": (query, caller) =>
-      runClusterTool(query, caller, { ...deps, status: read.status, request: operator.request }),
-    "plugin-list": async () => ({ plugins: await plugins.list() }),
+      runClusterTool(query, caller, { ...deps, ...pluginList, status: read.status, request: operator.request }),
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);
       if (found.length > 0) return { plugins: found };

@@ -3,7 +3,7 @@
 import type { Session } from "../client/session.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { EditResult } from "../model/edits/plan.ts";
-import type { StatusReport } from "../protocol/control/schema.ts";
+import type { ApiResult, StatusReport } from "../protocol/control/schema.ts";
 
 /** The running cluster's CIB, or the file that `CIB_file` or `CIB_shadow` names. */
 export interface CibStore {
@@ -47,6 +47,8 @@ export interface ToolContext {
   printError(text: string): void;
   /** @throws SystoleError `not-running` */
   localNode(): Promise<LocalNode>;
+  /** Only for a call that runs in the node. A process asks for the plugins through its session. */
+  readonly listPlugins?: () => Promise<ApiResult<"plugin-list">>;
   /** Only for a call that runs in a process: see `Placement`. */
   process(): ProcessContext;
 }

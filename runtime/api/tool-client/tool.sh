@@ -13,6 +13,9 @@ case ${0##*/}:${OCF_RESOURCE_INSTANCE:+agent}:$CIB_file in crm_mon:agent:/dev/fd
     *) printf '%s\n' "$cib" | CIB_file=/dev/stdin "$0" "$@"; exit ;;
   esac
 esac
-if [ -n "$CIB_file$CIB_shadow$CIB_port$CIB_user" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
+# The node knows neither the caller's CIB variables nor its OCF_ROOT.
+other_root=
+case " $*" in *" --list-ocf-a"*) other_root=${OCF_ROOT#/usr/lib/ocf} ;; esac
+if [ -n "$CIB_file$CIB_shadow$CIB_port$CIB_user$other_root" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
 if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "$javascript" "$program" "${0##*/}" "$@"; fi
 exec "$javascript" "$directory/ask.cjs" "$program" "${0##*/}" "$@"

@@ -1,6 +1,7 @@
 // Lists the standards, OCF providers and agents of this machine, with Systole's plugins among them.
 
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, type Stats, statSync } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { compareText } from "../../model/values/text.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
@@ -21,13 +22,14 @@ export function ocfDirectories(context: ToolContext): readonly string[] {
   return root ? [...new Set([join(root, "resource.d"), ...AGENT_DIRECTORIES])] : AGENT_DIRECTORIES;
 }
 
+const isProgram = (stats: Stats): boolean => stats.isFile() && (stats.mode & 0o111) > 0;
+
 function entries(directory: string, kind: "directory" | "file" | "program"): string[] {
   const fits = (name: string): boolean => {
     try {
       const stats = statSync(join(directory, name));
-      return kind === "directory"
-        ? stats.isDirectory()
-        : stats.isFile() && (kind === "file" || (stats.mode & 0o111) > 0);
+      if (kind === "program") return isProgram(stats);
+      return kind === "directory" ? stats.isDirectory() : stats.isFile();
     } catch {
       return false;
     }
@@ -47,12 +49,19 @@ export function listProviders(context: ToolContext): string[] {
   return sorted([...ocfDirectories(context).flatMap((one) => entries(one, "directory")), OWN_PROVIDER]);
 }
 
-/** The providers that have this agent. */
+/** The providers that have this agent. crmsh asks this for each agent that it lists, so the node answers, and must not block. */
 export async function listAlternatives(type: string, context: ToolContext): Promise<string[]> {
-  const isPlugin = (await pluginNames("resource-agent", context)).includes(type);
-  return listProviders(context).filter((one) =>
-    one === OWN_PROVIDER ? isPlugin : scriptsOf(one, context).includes(type),
-  );
+  if (!/^[^./][^/]*$/.test(type)) return [];
+  const found = (await pluginNames("resource-agent", context)).includes(type) ? [OWN_PROVIDER] : [];
+  // With another OCF_ROOT, api/tool-client/tool.sh does not ask the node.
+  for (const directory of context.listPlugins === undefined ? ocfDirectories(context) : AGENT_DIRECTORIES) {
+    for (const provider of await readdir(directory).catch(() => [])) {
+      if (provider === OWN_PROVIDER || provider.startsWith(".")) continue;
+      const stats = await stat(join(directory, provider, type)).catch(() => undefined);
+      if (stats !== undefined && isProgram(stats)) found.push(provider);
+    }
+  }
+  return sorted(found);
 }
 
 /** Without `provider`, the OCF agents of all providers. Empty for an unknown standard. */

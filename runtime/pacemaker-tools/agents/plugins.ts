@@ -43,15 +43,19 @@ export async function describedByNode(session: Session, name: string): Promise<D
 
 const isUsable = ({ problem, verbs }: Described): boolean => problem === undefined || verbs.length > 0;
 
+async function listedByNode(context: ToolContext): Promise<ApiResult<"plugin-list"> | undefined> {
+  if (context.listPlugins !== undefined) return context.listPlugins();
+  return (await optionalSession(context))?.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+}
+
 export async function pluginNames(kind: AgentKind, context: ToolContext): Promise<string[]> {
   const builtIn = kind === "fence-device" ? [IMPLICIT_WATCHDOG] : [];
-  const session = await optionalSession(context);
-  if (session === undefined) {
+  const listed = await listedByNode(context);
+  if (listed === undefined) {
     const { bundledFiles } = await import("../../plugin-host/describing.ts");
     return [...bundledFiles(kind).keys(), ...builtIn];
   }
-  const { plugins } = await session.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
-  return [...plugins.filter((one) => one.kind === kind && isUsable(one)).map(({ name }) => name), ...builtIn];
+  return [...listed.plugins.filter((one) => one.kind === kind && isUsable(one)).map(({ name }) => name), ...builtIn];
 }
 
 export async function findPlugin(kind: AgentKind, name: string, context: ToolContext): Promise<Plugin | undefined> {
