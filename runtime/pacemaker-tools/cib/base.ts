@@ -7,7 +7,8 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, formatLastWritten, formatVersion, versionOf } from "../../kernel/cib/version.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
-import { filterChildren, mapChildren } from "../../model/cib/sections.ts";
+import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
 import { keepAgentValues } from "./agent-values.ts";
 import { callFailed } from "./failures.ts";
 import { requireVersion } from "./patch.ts";
@@ -64,6 +65,31 @@ export function checkOutdated(
       "Nothing was changed. Run the command again. To restore an old configuration, give it with --xml-file, or add --force.",
     );
   return [`${text}. These later changes are undone, unless it has them too: ${since}.`];
+}
+
+/**
+ * A file that was edited offline is no backup, and its author cannot have meant to delete what did not exist yet. pcs would hide a warning.
+ * @throws ToolError
+ */
+export function refuseUnseenDeletions(
+  { origin, force }: CibRequest,
+  { base, stored, wanted }: { readonly base: Element | undefined; readonly stored: Element; readonly wanted: Element },
+): void {
+  if (force || base === undefined || origin === undefined) return;
+  if (compareEpochs(versionOf(origin.cib), versionOf(base)) === 0) return;
+  const known = new Set([base, wanted].flatMap(objectIds));
+  const unseen = objectIds(stored).filter((id) => !known.has(id));
+  if (unseen.length === 0) return;
+  throw callFailed(
+    "old",
+    `The input would delete what was created after it was saved: ${unseen.join(", ")}.`,
+    'Nothing was changed. Edit a new copy, or push only your edits with "pcs cluster cib-push FILE diff-against=ORIGINAL".',
+  );
+}
+
+function objectIds(cib: Element): string[] {
+  const constraints = configSection(cib, "constraints")?.children ?? [];
+  return [...resourcePlaces(cib).keys(), ...constraints.flatMap(({ attributes }) => attributes["id"] ?? [])];
 }
 
 /** The operators' changes since `base`, in words; undefined if there are none. */

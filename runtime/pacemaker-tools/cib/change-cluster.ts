@@ -15,7 +15,7 @@ import { changesOnlyDrbdFences, keepDrbdFences } from "../../model/records/drbd-
 import { type KeptState, recordName, safetyChanges } from "../../model/records/safety-state.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
 import { keepAgentValues } from "./agent-values.ts";
-import { checkOutdated, epochsOf, findBase } from "./base.ts";
+import { checkOutdated, epochsOf, findBase, refuseUnseenDeletions } from "./base.ts";
 import { callFailed } from "./failures.ts";
 import {
   toStored,
@@ -85,6 +85,7 @@ function compute(stored: Element, facts: Facts): Computed {
     request.kind === "replace" && !request.force ? keepState(converted, stored, facts) : { cib: converted, kept: [] };
   if (kept.length > 0)
     notes.push(`Kept as they are, because agents write them (--force overrides that): ${kept.join(", ")}.`);
+  refuseUnseenDeletions(request, { base: facts.base, stored, wanted: next });
   const [present, configuration] = [configurationOf(stored), configurationOf(next)];
   const changes = diffElements(present, configuration);
   refuseRedacted(changes, "the input");

@@ -145,6 +145,25 @@ test("a file that was edited offline is traced to its version by its stamps", as
   assert.match(stored(), /value="chosen"/);
 });
 
+test("a file that was edited offline does not delete a resource that was created since", async (t) => {
+  const { node, query, must, cibadmin, stored } = await start(t);
+  await must("-C -o resources -p", dummy("x"));
+  node.history = node.history.map((change) => ({ ...change, who: "root@n1" }));
+  const stamps = { "cib-last-written": formatLastWritten(NOON_EPOCH_MS), "update-client": "root@n1" };
+  node.cib = withAttributes(node.cib, stamps);
+  const edited = withResource(await query(), "mine").replace(/ epoch="\d+"/, ' epoch="50"');
+  const push = (text: string) => `-R -o configuration -x ${temporaryFiles(t)("edited.xml", text)}`;
+  await must(push(edited));
+  await must(push(withResource(edited, "more")));
+  await must("-C -o resources -p", dummy("theirs"));
+  const { code, err } = await cibadmin(push(withResource(edited, "more")));
+  assert.equal(code, 103);
+  assert.match(err, /theirs/);
+  assert.match(stored(), /theirs/);
+  await must(`${push(edited)} --force`);
+  assert.doesNotMatch(stored(), /theirs/);
+});
+
 test("DRBD's fence constraint survives an older configuration, but can be deleted as pcs does it", async (t) => {
   const { query, must, stored } = await start(t);
   const file = temporaryFiles(t)("old.xml", await query());
