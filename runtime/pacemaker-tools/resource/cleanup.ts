@@ -8,9 +8,10 @@ import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import { compareText } from "../../model/values/text.ts";
+import { isDown } from "../../services/controller/status/node-states.ts";
 import type { Resource } from "../../services/scheduler/state/state.ts";
 import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
-import type { Handler, ResourceCall } from "./call.ts";
+import { failure, type Handler, type ResourceCall } from "./call.ts";
 import { type Failure, failedOperations, failureAttributes, nodeStates, operationKey } from "./fail-counts.ts";
 import { obstaclesOf } from "./queries.ts";
 import { primitivesOf, requireInstance, unpack } from "./state.ts";
@@ -36,6 +37,8 @@ interface Target {
 
 async function readScope(call: ResourceCall): Promise<{ cib: Element; scope: CleanupScope }> {
   const { options, context } = call;
+  if (!(await context.localNode()).quorate)
+    throw failure("noQuorum", "Nothing was cleaned up: this node has no quorum.");
   const cib = await context.cib.read();
   const id = options.get("resource");
   const named = id === undefined ? undefined : requireInstance(unpack(cib), id);
@@ -85,12 +88,17 @@ async function send(call: ResourceCall, session: Session, targets: readonly Targ
   }
 }
 
-function report(call: ResourceCall, cib: Element, scope: CleanupScope): "ok" {
+/** A node that is down is named only if something of it was cleared. */
+function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: readonly Target[] = []): "ok" {
   const { resource, node } = scope;
+  const down = nodeStates(cib)
+    .filter(isDown)
+    .map(({ attributes }) => attributes["uname"]);
+  const nodes = nodesIn(cib, scope).filter((name) => !down.includes(name) || cleared.some((one) => one.node === name));
   if (resource === undefined) call.inform([`Cleaned up all resources on ${node ?? "all nodes"}`]);
   else {
     const ids = primitivesOf(resource).map(({ id }) => id);
-    call.inform(ids.flatMap((id) => nodesIn(cib, scope).map((name) => `Cleaned up ${id} on ${name}`)));
+    call.inform(ids.flatMap((id) => nodes.map((name) => `Cleaned up ${id} on ${name}`)));
     call.inform(obstaclesOf(resource, findNode(resource.cluster, node)).lines);
   }
   return "ok";
@@ -119,7 +127,7 @@ export const cleanup: Handler = async (call) => {
     ))
       await sendRequest(session, { request: "attribute", node, name, value: null, dampeningMs: 0 });
   }
-  return report(call, cib, scope);
+  return report(call, cib, scope, targets);
 };
 
 export const refresh: Handler = async (call) => {

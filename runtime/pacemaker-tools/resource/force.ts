@@ -1,6 +1,6 @@
 // crm_resource --validate and --force-start, -stop and -check: one action of an agent on this node, with its output.
 //
-// Pacemaker starts a resource behind the cluster's back. Here a start is refused where a second copy could result, and the cluster probes afterwards, so that
+// Pacemaker starts a resource behind the cluster's back. Here a start is refused if a second copy could result at that time, and the cluster probes afterwards, so that
 // it knows what runs. A plugin keeps its state in the node, so only the cluster can start it.
 
 import { cleanupResources } from "../../client/resources/control.ts";
@@ -221,7 +221,7 @@ async function refuseSecondCopy(session: Session, instance: Resource): Promise<v
   const refuse = (why: string): ToolError => failure("unsafe", `Not started: ${why}, and ${id} must not run twice.`);
   if (report.standing?.primary !== true) throw refuse("this node has no quorum");
   const unclean = now.status.nodes.find(({ state }) => state === "unclean");
-  if (unclean !== undefined) throw refuse(`${unclean.name} is unclean`);
+  if (unclean !== undefined) throw refuse(`the state of the resources on ${unclean.name} is unknown`);
   const isBusy = report.pending?.complete === false || report.pending?.resources.map(baseId).includes(id);
   if (isBusy || now.planned(id).actions.some(({ operation }) => operation !== "notify"))
     throw refuse("the cluster is working on it");
