@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { variablesOf } from "./facts.ts";
+import { formatCall, variablesOf } from "./facts.ts";
 import { withLostPostStops } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import type { Sequence } from "./sequence.ts";
@@ -76,6 +76,15 @@ function isNeedlessRecovery({ calls, instances }: Observation, before: Observati
   return isHealthy && !calls.every(isQuery) && isDeepStrictEqual(instances, before?.instances);
 }
 
+/** The same, if the cleanup then moves the resource: a stop and a start come before the stop of the move. */
+function withoutRestartsBeforeMoves(calls: readonly Call[]): readonly Call[] {
+  const needless = [...new Set(calls.map(instanceOf))].flatMap((instance) => {
+    const own = calls.filter((call) => instanceOf(call) === instance && call.action !== "monitor");
+    return own.map(formatCall).join(" ") === "stop start stop" ? own.slice(0, 2) : [];
+  });
+  return calls.filter((call) => !needless.includes(call));
+}
+
 export function expectationsOf({ observations }: Recording, { steps }: Sequence): Expectation[] {
   const rewriters = Object.entries(KNOWN).map(([name, make]) => ({ name, rewrite: make() }));
   return observations.map((observation, index) => {
@@ -90,6 +99,9 @@ export function expectationsOf({ observations }: Recording, { steps }: Sequence)
     const isCleanup = step?.type === "pcs" && ["cleanup", "refresh"].includes(step.args[1] ?? "");
     if (isCleanup && isNeedlessRecovery(observation, observations[index - 1])) {
       calls = calls.filter(({ action }) => action === "probe");
+      classes.push("no restart during a cleanup");
+    } else if (isCleanup && withoutRestartsBeforeMoves(calls).length < calls.length) {
+      calls = withoutRestartsBeforeMoves(calls);
       classes.push("no restart during a cleanup");
     }
     const completed = withLostPostStops(calls, coordinatorIn(observations[index - 1]));

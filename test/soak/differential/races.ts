@@ -1,10 +1,11 @@
 // Differences that are not a decision of ours: faults of Pacemaker 2.1.5, and the moment at which each manager makes a new plan.
 
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { childNamed } from "../../../runtime/kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 import { historyOf } from "../../../runtime/services/controller/status/history.ts";
 import { formatCall } from "./facts.ts";
-import type { Call, Observation } from "./recording.ts";
+import type { Call, Instance, Observation } from "./recording.ts";
 import { pacemakerPlanFor } from "./schedulers.ts";
 
 const NOTIFY = "OCF_RESKEY_CRM_meta_notify_";
@@ -17,6 +18,10 @@ export interface Difference {
 
 const words = (text = ""): string[] => text.split(" ").filter((word) => word !== "");
 const isSameInstance = (a: Call, b: Call): boolean => a.resource === b.resource && a.node === b.node;
+
+function lastFailure(cib: Element, node: string, resource: string): Element["attributes"] | undefined {
+  return childNamed(historyOf(cib, node.slice(1), resource), "lrm_rsc_op", `${resource}_last_failure_0`)?.attributes;
+}
 
 /** Pacemaker's coordinator dies of its own fence before the post-notification. Its successor finds the node fenced, and plans none. */
 export function withLostPostStops(calls: readonly Call[], coordinator: string | undefined): readonly Call[] {
@@ -43,22 +48,62 @@ export function withoutPostponedCalls(theirs: Observation, ours: Observation): O
     if (at < 0) return undefined;
     calls.splice(at, 1);
   }
-  return postponed.length > 0 ? { ...ours, calls } : undefined;
+  const isPostponed = ({ resource, node }: Instance) => {
+    const own = postponed.filter(
+      (call) => call.resource === resource && call.node === node && call.action !== "notify",
+    );
+    return own.map(({ action }) => action).join() === "start";
+  };
+  const instances = ours.instances.filter((instance) => !isPostponed(instance));
+  return postponed.length > 0 ? { ...ours, calls, instances } : undefined;
 }
 
 /** A failed start in the history has no restart digest. Pacemaker then takes every parameter for reloadable, and the instance misses its restart. */
 function isMissedRestart({ fact, pacemaker, systole }: Difference, theirs: Observation, before?: Observation): boolean {
   return theirs.calls.some(({ action, resource, node }) => {
     if (action !== "reload-agent" || before === undefined) return false;
-    const history = historyOf(parseXml(before.cib), node.slice(1), resource);
-    const failure = childNamed(history, "lrm_rsc_op", `${resource}_last_failure_0`);
-    if (failure?.attributes["operation"] !== "start") return false;
+    if (lastFailure(parseXml(before.cib), node, resource)?.["operation"] !== "start") return false;
     if (fact === `calls of ${resource} on ${node}`) return pacemaker === "reload-agent" && systole === "stop start";
     return (
       fact.endsWith(` of ${resource} on ${node}`) ||
       new RegExp(`^variable \\S+_notify_.* of ${resource} on `).test(fact)
     );
   });
+}
+
+/** The demotion that directly follows a failed start of the same instance. */
+function demotionOfStopped(calls: readonly Call[]): Call | undefined {
+  const actions = calls.filter(({ action }) => action !== "notify");
+  return actions.find((call, at) => {
+    const previous = actions.slice(0, at).findLast((other) => isSameInstance(other, call));
+    return call.action === "demote" && previous?.action === "start" && previous.code !== 0;
+  });
+}
+
+/** Pacemaker keeps the record of the promoted role's monitor after a stop. After a failed start it takes the instance for promoted, and demotes it. */
+function isStaleRole({ fact, pacemaker = "", systole }: Difference, { calls }: Observation): boolean {
+  const demotion = demotionOfStopped(calls);
+  if (demotion === undefined || !fact.includes(` of ${demotion.resource} on `)) return false;
+  if (!fact.startsWith("variable "))
+    return (
+      pacemaker.replace(/(start=1|post-start) (pre-demote )?(demote )?(post-demote )?(?=pre-stop|stop)/, "$1 ") ===
+      systole
+    );
+  const isOfDemotion = / in (pre-|post-)?demote /.test(fact) && systole === undefined;
+  return isOfDemotion || /_notify_(demote|promoted|master|unpromoted|slave)_/.test(fact);
+}
+
+/** In maintenance, "not running" is no failure for Pacemaker. Its cleanup deletes the fail count, but neither that record nor the history. */
+function isLeftByCleanup({ fact, pacemaker, systole }: Difference, { cib, command }: Observation): boolean {
+  const [, kind, resource = "", node = ""] = /^(failure|probe) of (\S+) on (\S+)$/.exec(fact) ?? [];
+  if (kind === undefined || (kind === "failure" ? systole : pacemaker) !== undefined) return false;
+  if (kind === "probe" && command?.output.startsWith("Cleaned up") !== true) return false;
+  const status = parseXml(cib);
+  const isCounted = transientPairs(status, node.slice(1)).some(({ attributes }) =>
+    attributes["name"]?.startsWith(`fail-count-${resource}#`),
+  );
+  const failure = lastFailure(status, node, resource);
+  return !isCounted && failure?.["rc-code"] === "7" && failure["operation_key"] !== `${resource}_monitor_0`;
 }
 
 /** A fence succeeds once the node is silent, so a new view and a new plan follow at once. Its lists no longer have the instances of that node. */
@@ -94,6 +139,8 @@ export function raceFor(
   step: { theirs: Observation; ours: Observation; before: Observation | undefined; isRestartDue: boolean },
 ): string | undefined {
   if (step.isRestartDue && isMissedRestart(difference, step.theirs, step.before)) return "restart missed by 2.1.5";
+  if (isStaleRole(difference, step.theirs)) return "demotion after a failed start";
+  if (isLeftByCleanup(difference, step.theirs)) return "failure left by a cleanup";
   if (isListAfterFence(difference, step.ours)) return "new plan after a fence";
   if (isGroupReplanned(difference, step.ours)) return "new plan during the start of a group";
   return undefined;
