@@ -30,6 +30,7 @@ export function withLostPostStops(calls: readonly Call[], coordinator: string | 
   return calls.flatMap((call, at) => {
     const isLost =
       formatCall(call) === "pre-stop" &&
+      call.node !== coordinator &&
       words(call.variables[`${NOTIFY}stop_uname`]).join() === coordinator &&
       !calls.slice(at).some((later) => isSameInstance(later, call) && formatCall(later) === "post-stop");
     return isLost ? [call, { ...call, variables: { ...call.variables, ...post } }] : [call];
