@@ -15,21 +15,18 @@ const SAMPLE_SIZE = 8;
 /** Between them: bundles, guests, failures, fail counts, tickets, bans and stop-all-resources. */
 const RICH_CASES = ["bundle-order-fencing", "bug-cl-5247", "ticket-clone-14", "stop-all-resources"];
 
-/** The layout of `--query-xml` still differs for groups and clones; the full judge lists it. */
-const EQUAL_CALLS = CALLS.filter((call) => !call.includes("--query-xml"));
-
 const hasTools = existsSync(SCHEMA) && spawnSync("xmllint", ["--version"]).status === 0;
 const skip = skipReferenceCases || (!hasTools && "missing: pacemaker-cli-utils and libxml2-utils");
 
 test("the output equals that of Debian's tools, apart from the listed differences", { skip }, async () => {
   let compared = 0;
   for (const name of [...RICH_CASES, ...sample(caseNames(), "output", SAMPLE_SIZE)]) {
-    for (const { call, outcome, outputs } of await judgeCase(name, EQUAL_CALLS)) {
+    for (const { call, outcome, outputs } of await judgeCase(name, CALLS)) {
       if (outcome === UNEXPLAINED) assert.equal(outputs?.ours, outputs?.debian, `${call} on ${name}`);
       if (outcome !== REFUSED) compared += 1;
     }
   }
-  assert.ok(compared > SAMPLE_SIZE * EQUAL_CALLS.length, `only ${compared} outputs were compared`);
+  assert.ok(compared > SAMPLE_SIZE * CALLS.length, `only ${compared} outputs were compared`);
 });
 
 test("the XML is valid: of files, of a node with a fence history, and of a failure", { skip }, async (t) => {

@@ -7,7 +7,8 @@ import { resourceElements, resourceListElements } from "../../compat/status/reso
 import { clockText, statusName } from "../../compat/status/results.ts";
 import { shownId, viewOf } from "../../compat/status/view.ts";
 import { formatXml } from "../../compat/xml.ts";
-import { element, withAttributes } from "../../kernel/cib/element.ts";
+import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import { mergeSort } from "../../services/scheduler/state/merge-sort.ts";
@@ -37,8 +38,9 @@ export const queryXml: Handler = async (call) => {
   // The merged form lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
   const config = isMerged ? resource.config : (written ?? resource.config);
-  const clone = isClone(resource.parent) ? resource.id.slice(resource.id.lastIndexOf(":") + 1) : undefined;
-  const xml = formatXml(withAttributes(config, { clone }), INDENTED);
+  const isInstance = isClone(resource.parent) || isClone(resource.parent?.parent);
+  const number = resource.id.slice(resource.id.lastIndexOf(":") + 1);
+  const xml = formatXml(isInstance ? withInstanceNumber(config, number) : config, INDENTED);
   const view = viewOf(cluster, { inactive: false });
   // Pacemaker leaves out the header of a group or clone here.
   const items = resourceItems(view, resource).flatMap((item) => (typeof item === "string" ? [item] : item.items));
@@ -48,6 +50,11 @@ export const queryXml: Handler = async (call) => {
   } else call.printLines([...outlineLines(items), "Resource XML:", xml.trimEnd()]);
   return "ok";
 };
+
+function withInstanceNumber(config: Element, clone: string): Element {
+  if (config.name !== "primitive" && config.name !== "group") return config;
+  return mapChildren(withAttributes(config, { clone }), (child) => withInstanceNumber(child, clone));
+}
 
 /** The operations from the last start on; none after a stop. A probe, promotion or demotion can stand for the start. */
 function sinceStart(sorted: readonly HistoryOperation[]): readonly HistoryOperation[] {

@@ -40,6 +40,29 @@ export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cas
     cases: ["expired-stop-1"],
   },
   {
+    reason: "state: 2.1.5 lists more stopped clone instances; ours are those of the 3.0.2 summary",
+    cases: ["stop-failure-no-quorum", "unmanaged-promoted"],
+  },
+  {
+    reason: "layout: --locate lists the nodes of a bundle in another order, and each once; Systole runs no bundles",
+    cases: [
+      "bundle-probe-order-2",
+      "bundle-promoted-anticolocation-3",
+      "bundle-promoted-colocation-2",
+      "bundle-promoted-colocation-6",
+      "bundle-promoted-location-1",
+      "notify-behind-stopping-remote",
+    ],
+  },
+  {
+    reason: "layout: --query-xml leaves out comments",
+    cases: ["bug-lf-2508", "order-first-probes", "stonith-3"],
+  },
+  {
+    reason: "layout: --query-xml of a clone keeps the heading of each group instance",
+    cases: ["bug-1822", "cloned-group"],
+  },
+  {
     reason: "defect: of a node's failures without operation_key, 2.1.5 keeps only the first",
     cases: ["group9", "promoted-demote", "stonith-0"],
   },
