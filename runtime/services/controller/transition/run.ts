@@ -26,6 +26,8 @@ class Step {
   }
 }
 
+const COMPLETIONS: ReadonlySet<string> = new Set(["running", "stopped", "promoted", "demoted"]);
+
 function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [step]);
@@ -174,7 +176,9 @@ export class TransitionRun {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;
       const isOwed = priority >= INFINITY && (action.kind === "pseudo" || action.operation === "notify");
-      if (!isOwed && this.#leave(step)) step.state = "failed";
+      // The post-notifications of a cloned group wait for the pseudo-actions that complete its instances, which have no priority.
+      const isCompletion = action.kind === "pseudo" && COMPLETIONS.has(action.operation);
+      if (!isOwed && !isCompletion && this.#leave(step)) step.state = "failed";
     }
     this.#isAborted = true;
     for (const step of this.#unnotified.splice(0)) this.#complete(step);
