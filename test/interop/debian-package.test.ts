@@ -19,6 +19,7 @@ import {
   pairs,
   processesOf,
 } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
 /** The test machine is an overlay on the host's files. */
@@ -32,7 +33,12 @@ umount /usr 2>/dev/null; rm -rf "$d"; exit $code`;
 }
 
 const dpkgMissing = () => (spawnSync("dpkg", ["--version"]).status === 0 ? undefined : "missing: dpkg");
-const skip = systemdMissing() ?? networksMissing() ?? dpkgMissing() ?? layersMissing() ?? false;
+const skip =
+  systemdMissing() ??
+  networksMissing() ??
+  dpkgMissing() ??
+  layersMissing() ??
+  missing({ pcs: "pcs", cibadmin: "pacemaker-cli-utils" });
 
 function build(directory: string, version: string): string {
   const args = [
@@ -49,6 +55,9 @@ function build(directory: string, version: string): string {
   const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
   return join(directory, `systole_${version}_${architecture}.deb`);
 }
+
+/** `build` makes this one too. */
+const toolsOf = (directory: string, version: string) => join(directory, `systole-pacemaker-tools_${version}_all.deb`);
 
 /** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
@@ -98,12 +107,21 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   const before = { node: show("MainPID"), program: program() };
   assert.match(install("0.1.1"), /systole stop --keep-services && systemctl start systole/);
   assert.deepEqual({ node: show("MainPID"), program: program() }, before, "the node runs on with its files");
+  run("dpkg", "--force-unsafe-io", "--install", toolsOf(field.directory, "0.1.1"));
+  run(
+    "sh",
+    "-c",
+    `printf 'PREFER=systole\\nSYSTOLE_SOCKET=${one.socketPath}\\n' >/etc/default/systole-pacemaker-tools`,
+  );
   run("systole", "stop", "--keep-services", "--socket", one.socketPath);
-  run("systemctl", "start", "systole");
+  run("pcs", "cluster", "start");
   await field.together(...field.nodes);
   await field.runs(two, "app", (on) => on === "n1");
   assert.notEqual(program(), before.program);
   assert.deepEqual(await processesOf(field, one, "sleep"), service, "the same process");
+  assert.match(run("env", "--ignore-environment", "/usr/sbin/crm_mon", "-1"), /app\s.*Started n1/);
+  assert.match(run("pcs", "resource", "describe", "systemd:systole"), /Systole cluster node.*monitor/s);
+  run("dpkg", "--purge", "systole-pacemaker-tools");
 
   run("dpkg", "--remove", "systole");
   await field.together(two, three);
@@ -126,7 +144,7 @@ test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false 
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
   const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, build(directory, "0.1.0")];
-  const { status, stdout, stderr } = spawnSync("lintian", args, { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync("lintian", [...args, toolsOf(directory, "0.1.0")], { encoding: "utf8" });
   assert.equal(status, 0, stdout + stderr);
 });
 
