@@ -17,7 +17,8 @@ import {
 } from "./checks.ts";
 
 const DUMMY = "ocf:heartbeat:Dummy";
-const READER = "setpriv --reuid nobody --regid nogroup --groups systole env HOME=/run/lock";
+/** crmsh does not start unless it can write its log, which belongs to haclient. */
+const READER = "setpriv --reuid nobody --regid nogroup --groups systole,haclient env HOME=/run/reader";
 const SECRET = "correct-horse";
 
 const started = (id: string) => has(`//lrm_resource[@id='${id}']/lrm_rsc_op[@operation='start' and @rc-code='0']`);
@@ -49,7 +50,7 @@ export const SYSTOLE: Chapter = {
       `pcs stonith create bmc fence_ipmilan ip=127.0.0.1 username=u password=${SECRET} pcmk_host_list=none --disabled`,
       has(`//nvpair[@value='${SECRET}']`),
     ),
-    query(`${READER} crm_mon -1`, /\* u\s.*Started/),
+    after((lab) => lab.sh("n1", "install -d -o nobody /run/reader"), query(`${READER} crm_mon -1`, /\* u\s.*Started/)),
     query(`${READER} pcs status resources`, /\* u\s.*Started/),
     change(`${READER} pcs stonith config`, prints(/username=u/), omits(new RegExp(SECRET))),
     change(`${READER} crm configure show xml`, prints(/id="bmc"/), omits(new RegExp(SECRET))),
