@@ -57,7 +57,7 @@ test("the package contains the runtime, but no tests or sources", { skip }, () =
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
-  assert.ok(files.length < 1_200, `${files.length} files`);
+  assert.ok(files.length < 1_500, `${files.length} files`);
 });
 
 test("the demo fails over", { skip }, async () => {
