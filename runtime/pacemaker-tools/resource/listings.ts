@@ -38,7 +38,7 @@ export const queryXml: Handler = async (call) => {
   // The merged form lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
   const config = isMerged ? resource.config : (written ?? resource.config);
-  const isInstance = isClone(resource.parent) || isClone(resource.parent?.parent);
+  const isInstance = [resource.parent, resource.parent?.parent].some(isClone);
   const number = resource.id.slice(resource.id.lastIndexOf(":") + 1);
   const xml = formatXml(isInstance ? withInstanceNumber(config, number) : config, INDENTED);
   const view = viewOf(cluster, { inactive: false });
