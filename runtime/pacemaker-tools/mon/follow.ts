@@ -25,7 +25,7 @@ export interface FollowOptions {
   readonly format: (report: StatusReport) => string;
 }
 
-/** Ends only by a signal, or with an error that a retry cannot mend. */
+/** Ends only by a signal, or with an error that a retry cannot fix. */
 export async function follow(context: ToolContext, options: FollowOptions): Promise<never> {
   const socket = context.process().env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET;
   const show = screen(context, options.redraws);
