@@ -6,10 +6,12 @@ import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
 import { EXIT, errorText } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
-import { exitImmediately, releaseFreeMemory } from "./os/native.ts";
+import { exitImmediately, nativeProblem, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
 import { claimNode } from "./os/processes/marks.ts";
+import { SpawnerProcess } from "./os/programs/spawner/spawner-process.ts";
+import { resourceStarts } from "./os/programs/spawner/start-queue.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
 import { prepareControlGroups } from "./plugin-host/mod.ts";
 
@@ -44,6 +46,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   clearExitReason(config.socket);
   handleSignals(node);
   handleBugs(node);
+  allowSpawner(node);
   setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
   const { code, text, withServices } = await node.ended;
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
@@ -108,4 +111,13 @@ async function closeInTime(node: RunningNode): Promise<void> {
   });
   await Promise.race([node.close(), late]);
   clearTimeout(timer);
+}
+
+/** The spawner needs a native call to die with the node. */
+function allowSpawner({ log }: RunningNode): void {
+  if (nativeProblem() !== undefined) return;
+  resourceStarts.useSpawner({
+    open: (onEnd) => new SpawnerProcess(onEnd),
+    onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),
+  });
 }

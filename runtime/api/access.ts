@@ -27,6 +27,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   why: "readOnly",
   events: "readOnly",
   fencing: "readOnly",
+  links: "readOnly",
   checkup: "readOnly",
   accounts: "readOnly",
   "look-only": "readOnly",

@@ -4,6 +4,8 @@ import { isRecord } from "../kernel/objects.ts";
 import type { Caller } from "./access.ts";
 
 export interface CallRecord extends Caller {
+  /** On whose behalf the user says it acts, such as who invoked sudo. The node cannot verify it. */
+  readonly for?: string;
   /** The method name. */
   readonly call: string;
   readonly object: string;
@@ -23,6 +25,13 @@ export function auditedObjects(params: unknown): string {
   const names = isRecord(change) ? changedIds(change["edits"]) : namesIn(isRecord(request) ? request : params);
   const shown = names.slice(0, MAX_NAMES).map((name) => name.slice(0, MAX_CHARACTERS));
   return [...new Set(shown), ...(names.length > MAX_NAMES ? ["..."] : [])].join(" ");
+}
+
+/** The caller that a request claims, if that is not the verified user. `params` is not validated yet. */
+export function auditedClaim(params: unknown, { user }: Caller): Pick<CallRecord, "for"> {
+  const body = isRecord(params) ? [params["change"], params["request"], params].find(isRecord) : undefined;
+  const who = body?.["who"];
+  return typeof who === "string" && who !== "" && who !== user ? { for: who.slice(0, MAX_CHARACTERS) } : {};
 }
 
 function namesIn(about: Readonly<Record<string, unknown>>): string[] {

@@ -22,6 +22,7 @@ import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
+import { collectLinks } from "../node/rpc/links.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
@@ -95,6 +96,10 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       if (found.length > 0) return { plugins: found };
       throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${await plugins.hintFor(name)}`);
     },
+    links: async () => ({
+      transport: deps.config.transport.name,
+      nodes: await collectLinks(host.rpc, deps.config.nodes, host.standing?.view.members ?? []),
+    }),
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
@@ -148,10 +153,10 @@ function readHandlers(deps: NodeApiDeps) {
     }),
     events: async (query, { role }) => {
       const redact = role === "change" ? undefined : await redactor.historyRedactor(host.cib);
-      const found = await collectEvents(host.rpc, query);
+      const found = await collectEvents(host.rpc, query, (id) => nameOf(config, id));
       // An older node searches its unredacted texts, so filter again after redaction.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
-      return { events: events.filter(eventFilter(query)), silent: found.silent.map((id) => nameOf(config, id)) };
+      return { events: events.filter(eventFilter(query)), silent: found.silent };
     },
     accounts: async () => {
       const [all, redact] = await Promise.all([host.rpc.callAll("account", {}), redactor.historyRedactor(host.cib)]);
@@ -276,7 +281,7 @@ function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
   const advice = deps.network.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
   const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
   const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
-  const precedenceProblem = grantedPriority()?.problem;
+  const precedenceProblem = config.warnWithoutPriority ? grantedPriority()?.problem : undefined;
   const rules = effectiveQuorum(quorumUnder(host.cib, config.quorum), standing?.view);
   const { quorumVotes, twoNode, waitForAll, tieBreaker } = rules;
   return {
@@ -286,6 +291,7 @@ function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
     ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
     quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
+    ...(deps.network.takesPeers ? { detectionTimeoutMs: config.detectionTimeoutMs } : {}),
     cib: host.cib,
     changedAt: changedAt(
       host,

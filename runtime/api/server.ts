@@ -23,7 +23,7 @@ import {
 } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
 import { type Access, authorize, type Caller, identifyCaller, OWNER, peerCredentials, ROLES } from "./access.ts";
-import { auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
+import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, type SlotHolder } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";
@@ -273,7 +273,13 @@ class Client implements EventListener, SlotHolder {
       this.#fail(id, failure);
     }
     this.#inFlight -= 1;
-    this.#options.onCall?.({ ...caller, call: method, object: auditedObjects(params), outcome });
+    this.#options.onCall?.({
+      ...caller,
+      ...auditedClaim(params, caller),
+      call: method,
+      object: auditedObjects(params),
+      outcome,
+    });
   }
 
   /** An unexpected error is reported, and fails only its request. Its text stays in the log, where it is redacted. */

@@ -69,7 +69,7 @@ export interface Agents {
     readonly device: string;
     /** Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface. Default: false */
     readonly source?: Flag;
-    /** The time over which the start spreads its first IPv4 announcements. Default: 100ms */
+    /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
     readonly announceFor?: Duration;
   };
   /** The web server nginx */

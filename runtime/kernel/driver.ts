@@ -54,6 +54,8 @@ export interface DriverOptions<Input, Effect> {
   readonly gapGuard?: GapGuard<Input>;
   /** If a deadline is missed by more than this, the tick goes first and inputs are not backdated. */
   readonly longestExcuseMs?: number;
+  /** Yields to sockets and timers after this much work, however few inputs that was. */
+  readonly sliceMs?: number;
 }
 
 export class Driver<Input, Effect> {
@@ -69,6 +71,8 @@ export class Driver<Input, Effect> {
   #ticksInARow = 0;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #turnedMs: number | undefined;
+  /** Time spent on steps since the last yield. Inputs often arrive one by one within the same turn of the event loop. */
+  #workedMs = 0;
   /** Kept after it fires, to measure how late it was. */
   #timer: { readonly atMs: number; fired: boolean; cancel: () => void } | undefined;
 
@@ -146,10 +150,10 @@ export class Driver<Input, Effect> {
   }
 
   #work(): void {
-    const { machine, timers } = this.#options;
+    const { machine, timers, sliceMs = Number.POSITIVE_INFINITY } = this.#options;
     const beganMs = timers.nowMs();
     for (let taken = 0; !this.#stopped && !this.#held; taken += 1) {
-      if (taken >= INPUTS_PER_TURN) {
+      if (taken >= INPUTS_PER_TURN || this.#workedMs > sliceMs) {
         this.#continueSoon();
         return;
       }
@@ -203,13 +207,16 @@ export class Driver<Input, Effect> {
   #step(input: Input | Tick, atMs: number): void {
     this.#steppedMs = Math.max(this.#steppedMs, atMs);
     const nowMs = this.#steppedMs;
+    const beganMs = this.#realMs();
     for (const effect of this.#options.machine.step(input, nowMs)) this.#options.perform(effect, nowMs);
+    this.#workedMs += this.#realMs() - beganMs;
   }
 
   #continueSoon(first?: () => void): void {
     this.#continuing = true;
     this.#options.timers.soon(() => {
       this.#continuing = false;
+      this.#workedMs = 0;
       first?.();
       this.#run();
     });

@@ -7,33 +7,57 @@ import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
+import { CIB_LIMITS } from "./validate/limits.ts";
 import type { Problem } from "./validate/problem.ts";
 
+interface Size {
+  readonly primitives: number;
+  /** Of the whole CIB. */
+  readonly bytes: number;
+}
+
 /** The largest size measured: docs/performance.md. */
-const MAX_PRIMITIVES = 10_000;
+const MEASURED: Size = { primitives: 10_000, bytes: 32 * 1024 * 1024 };
+const LIMIT: Size = { primitives: CIB_LIMITS.resources, bytes: MAX_CIB_BYTES };
 /** A probe or start on one node, plus a monitor. */
 const HISTORY_BYTES = 700;
 /** Resources times nodes. */
 const LARGE_FROM = 1_200;
 
-/** The error if a change adds more resources than fit. Existing resources are always accepted. */
-export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
+/** Undefined unless the change adds resources, and leads to more than `size` allows. */
+function excessOver(size: Size, next: Element, previous: Element, nodes: number) {
   const configuration = childNamed(next, "configuration");
   const resources = childNamed(configuration, "resources");
   const before = configSection(previous, "resources");
   if (configuration === undefined || resources === before) return undefined;
   const count = primitivesIn(resources).length;
   if (count <= primitivesIn(before).length) return undefined;
-  const histories = 1 + (probesEverywhere(next) ? nodes : 1);
-  const eachBytes = bytesOf(configuration) / count + histories * HISTORY_BYTES;
-  const most = Math.min(MAX_PRIMITIVES, Math.floor(MAX_CIB_BYTES / eachBytes));
-  if (count <= most) return undefined;
-  return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} of this size. Move the others to a second cluster.`;
+  const mostWith = (histories: number) =>
+    Math.min(size.primitives, Math.floor(size.bytes / (bytesOf(configuration) / count + histories * HISTORY_BYTES)));
+  if (count <= mostWith(1 + nodes)) return undefined;
+  const most = mostWith(1 + (probesEverywhere(next) ? nodes : 1));
+  return count <= most ? undefined : { count, most };
+}
+
+/** The error if a change adds more resources than fit. Existing resources are always accepted. */
+export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
+  const excess = excessOver(LIMIT, next, previous, nodes);
+  if (excess === undefined) return undefined;
+  return `This change leads to ${excess.count} resources. A cluster of ${nodes} nodes can run ${excess.most} of this size. Move the others to a second cluster.`;
+}
+
+/** The warning if a change adds resources beyond the largest measured size. */
+export function aboveMeasuredSize(next: Element, previous: Element): string | undefined {
+  const nodes = Math.max(2, nodesIn(next));
+  const excess = excessOver(MEASURED, next, previous, nodes);
+  if (excess === undefined) return undefined;
+  return `${excess.count} resources on ${nodes} nodes are more than Systole has been measured with (${excess.most} of this size). A busy node may be taken for hung and fenced. Raise "mainSilenceMs" on all nodes, and test a failover.`;
 }
 
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */
 export function capacityProblems(cib: Element): Problem[] {
-  const text = overCapacity(cib, element("cib"), Math.max(2, nodesIn(cib)));
+  const empty = element("cib");
+  const text = overCapacity(cib, empty, Math.max(2, nodesIn(cib))) ?? aboveMeasuredSize(cib, empty);
   const path = "/cib/configuration/resources";
   return text === undefined ? [] : [{ severity: "warning", code: "too-large", element: "resources", path, text }];
 }

@@ -17,11 +17,18 @@ const REFERENCE = /^secret:(?:file:|env:|\/)/;
 /** Shorter values, and these keywords, also occur in harmless text: `passive=true`. */
 const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
+/** Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`. */
+const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-([^#]+)/;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
 export function isSecretName(name: string): boolean {
   return NAME.test(name);
+}
+
+/** The resource that a transient attribute would describe, by its name. */
+export function resourceOfAttribute(name: string): string | undefined {
+  return PER_RESOURCE.exec(name)?.[1];
 }
 
 /** True if a secret is unlike ordinary words, so that it can be redacted wherever it occurs. */
@@ -44,6 +51,17 @@ export function secretsInRecipient(value: string): string[] {
   return [...embeddedPasswords(value), ...(path === undefined ? [] : [path])];
 }
 
+/** Whether parameters of the same agent can be defined elsewhere. */
+export function isShared({ name, attributes, children }: Element): boolean {
+  return name === "template" || attributes["id-ref"] !== undefined || children.some(isShared);
+}
+
+/** Of all sets below an element, whatever their rules. */
+export function parameterNames({ name, children }: Element): string[] {
+  if (name === "instance_attributes") return children.map(({ attributes }) => attributes["name"] ?? "");
+  return children.flatMap(parameterNames);
+}
+
 /** Redacts CIBs that share one configuration. Read-only clients poll, so results are cached. */
 export interface CibRedactor {
   /** The secrets removed from the configuration. */
@@ -61,7 +79,11 @@ export function createCibRedactor(
   const redacted = withoutValues(configuration, names, found);
   const changed = changedResources(configuration, redacted);
   const histories = new WeakMap<Element, Element>();
-  const clean = (each: Element): Element => withoutDigests(withoutValues(each, names, new Set()), changed, cleanText);
+  const ids = new Set((childNamed(configuration, "resources")?.children ?? []).flatMap(primitiveIds));
+  // The scheduler needs these: promotion scores and fail counts.
+  const isState = (name: string): boolean => ids.has(baseId(resourceOfAttribute(name) ?? ""));
+  const clean = (each: Element): Element =>
+    withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanText);
   const shown = (each: Element): Element => {
     if (each === configuration) return redacted;
     if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
@@ -77,9 +99,15 @@ export function createCibRedactor(
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 
 /** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. */
-function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
+function withoutValues(
+  top: Element,
+  names: ReadonlySet<string>,
+  found: Set<string>,
+  isState: (name: string) => boolean = () => false,
+): Element {
   const value = (name: string, text: string): string => {
-    if (!isSecret(name, text, names)) return redactPasswordsInValue(text);
+    if (!isSecret(name, text, names) || (top.name === "transient_attributes" && isState(name)))
+      return redactPasswordsInValue(text);
     found.add(text);
     return REDACTED;
   };
@@ -124,7 +152,7 @@ function hasReferences({ attributes, children }: Element): boolean {
   return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(hasReferences);
 }
 
-/** Keeps the secure digest if it excludes all redacted parameters; the scheduler then compares that one (`secretsRemoved`). */
+/** Keeps the secure digest if it excludes all redacted parameters; the scheduler then compares that one. */
 function withoutDigests(
   top: Element,
   changed: ReadonlyMap<string, ReadonlySet<string>>,

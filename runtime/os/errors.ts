@@ -82,6 +82,15 @@ export const ERROR_CODES = {
   "internal-error": ["bug", "The node hit a bug while handling the request."],
   "needs-process": ["usage", "The node does not run this call of a Pacemaker tool. The caller runs it in a process."],
   stopping: ["unavailable", "The node is shutting down and accepts no new requests."],
+  // Web console
+  "tls-required": ["usage", "The console listens on an address other than loopback only with a certificate."],
+  "foreign-origin": ["permission", "The request names another host, or comes from another web site."],
+  "login-required": ["permission", "The browser is not logged in."],
+  "session-ended": ["permission", "The console does not know the browser's session."],
+  "token-invalid": ["permission", "The console does not know the token."],
+  "token-expired": ["permission", "The token has expired."],
+  "token-revoked": ["permission", "The token of the session was revoked."],
+  "too-many-logins": ["permission", "Too many logins have failed within a minute."],
   // Arguments and confirmation
   usage: ["usage", "An argument is missing or invalid.", "failed"],
   "invalid-date": ["usage", "A date cannot be parsed."],
@@ -122,6 +131,7 @@ export const ERROR_CODES = {
   "no-quorum": ["failed", "The partition has no quorum.", "unavailable"],
   "no-coordinator": ["failed", "The cluster has no coordinator yet."],
   "coordinator-changed": ["failed", "The coordinator changed during the request; it may have taken effect."],
+  "no-such-incident": ["failed", "The event history of the reachable nodes has no such incident."],
   "no-such-node": ["failed", "The cluster does not know the node."],
   "no-such-resource": ["failed", "The cluster does not know the resource."],
   "not-member": ["failed", "The node is not online."],
@@ -149,6 +159,7 @@ export const ERROR_CODES = {
   "nodes-missing": ["unavailable", "Some nodes did not come online in time."],
   // Checks that print their own report
   "not-ready": ["failed", "Some node cannot be fenced."],
+  "not-survived": ["failed", "The cluster would not survive the loss of some node."],
   "not-told": ["failed", "A test alert was not delivered."],
   findings: ["failed", "The health check found problems."],
   "docs-stale": ["failed", "The generated pages are out of date."],

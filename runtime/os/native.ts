@@ -23,11 +23,12 @@ export const RESOURCE = {
 
 export const NO_LIMIT = 0xffff_ffff_ffff_ffffn;
 
-// Linux: sched.h, sys/wait.h.
+// Linux: sched.h, sys/wait.h, sys/prctl.h.
 const SCHED_OTHER = 0;
 const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x4000_0000;
 const WNOHANG = 1;
+const PR_SET_PDEATHSIG = 1;
 const F_GETFL = 3;
 const F_SETFL = 4;
 
@@ -51,6 +52,7 @@ interface CLibrary {
   readonly priority: (id: number, priority: [number]) => number;
   readonly limit: (pid: number, resource: number, wanted: Limits | null, present: Limits | null) => number;
   readonly waitFor: (pid: number, status: null, options: number) => number;
+  readonly processOption: (option: number, value: number) => number;
   readonly control: (descriptor: number, command: number, flags: number) => number;
   readonly device: (descriptor: number, request: number, value: Int32Array) => number;
   readonly socket: (family: number, type: number, protocol: number) => number;
@@ -111,6 +113,7 @@ function load(): CLibrary | { readonly problem: string } {
       priority: c.func("int sched_getparam(int id, _Out_ int *priority)"),
       limit: c.func("int prlimit(int pid, int resource, const uint64_t *wanted, _Out_ uint64_t *present)"),
       waitFor: c.func("int waitpid(int pid, int *status, int options)"),
+      processOption: c.func("int prctl(int option, unsigned long value)"),
       control: c.func("int fcntl(int descriptor, int command, int flags)"),
       device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
       socket: c.func("int socket(int family, int type, int protocol)"),
@@ -190,6 +193,11 @@ export function exitImmediately(code: number): void {
  */
 export function reapChild(pid: number): boolean {
   return library()?.waitFor(pid, null, WNOHANG) === pid;
+}
+
+/** Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure. */
+export function dieWithParent(): boolean {
+  return library()?.processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
 }
 
 /** Sets O_NONBLOCK. Returns false on failure. */

@@ -5,11 +5,12 @@
 // may leave a service behind; inherited-priority.ts demotes those.
 
 import type { ChildProcess } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { LeftoverDemoter } from "./inherited-priority.ts";
 import { NO_LIMIT, nativeProblem, RESOURCE, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { markLeftover } from "./processes/marks.ts";
+import { threadsOf } from "./processes/proc.ts";
 
 /** A `program` is run by a plugin: it exits soon, and may leave a service behind. */
 export type ProcessRole = "plugin" | "program" | "service";
@@ -56,15 +57,29 @@ function realTime(priority: number, inherited: boolean): Scheduling {
 /** Module state, because scheduling is process-wide. */
 let taken: { readonly granted: GrantedPriority; readonly nice: number; readonly oomScore: string } | undefined;
 
-const leftovers = new LeftoverDemoter(PRIORITY, (pid) => {
+/** Undefined in the spawner: its node demotes the leftovers of both. */
+let leftovers: LeftoverDemoter | undefined = new LeftoverDemoter(PRIORITY, (pid) => {
   resetPriority(pid);
   markLeftover(pid);
 });
 
 /** Raises this process's priority as far as the system allows. Call first thing in a node. */
 export function raisePriority(): GrantedPriority {
-  if (taken !== undefined) return taken.granted;
-  const oomScore = readOomScore();
+  return taken?.granted ?? raiseFrom(readOomScore());
+}
+
+/** The spawner has inherited the node's OOM score, so it is told that of services. */
+export function raiseSpawnerPriority(oomScore: string): void {
+  leftovers = undefined;
+  raiseFrom(oomScore);
+}
+
+/** The OOM score that this process had before it raised its priority. */
+export function serviceOomScore(): string | undefined {
+  return taken?.oomScore;
+}
+
+function raiseFrom(oomScore: string): GrantedPriority {
   const refusal = setScheduling(0, realTime(PRIORITY.node, false));
   const nice = refusal === 0 ? 0 : takeNice();
   const memory = writeOomScore("self", `${Math.min(NODE_OOM_SCORE, Number(oomScore))}`);
@@ -116,7 +131,7 @@ let threads = "";
 /** Call on every tick: new threads appear now and then, some at normal priority. */
 export function maintainPriority(): void {
   if (taken === undefined || taken.granted.cpu === "ordinary") return;
-  const found = listTasks("self");
+  const found = threadsOf("self");
   const before = threads;
   threads = found.join();
   if (threads === before) return;
@@ -167,7 +182,7 @@ export function startAs<Child extends ChildProcess>(role: ProcessRole, start: ()
     const child = start();
     if (child.pid === undefined) return child;
     if (role === "service") resetPriority(child.pid);
-    if (role === "program") leftovers.track(child);
+    if (role === "program") trackProgram(child.pid, new Promise((resolve) => child.once("exit", resolve)));
     if (role === "plugin") setResourceLimit(child.pid, RESOURCE.realTime, RUNAWAY_PLUGIN_MICROSECONDS);
     return child;
   } finally {
@@ -175,23 +190,20 @@ export function startAs<Child extends ChildProcess>(role: ProcessRole, start: ()
   }
 }
 
+/** Demotes what the program leaves behind, and the program itself if it takes long. */
+export function trackProgram(pid: number, exited: Promise<unknown>): void {
+  if (taken?.granted.cpu === "real-time") leftovers?.track(pid, exited);
+}
+
 /** Resets a process and all its threads to normal priority. Its existing children are not affected. */
 export function resetPriority(pid: number): void {
   if (taken === undefined) return;
-  for (const thread of listTasks(`${pid}`)) {
+  for (const thread of threadsOf(pid)) {
     if (taken.granted.cpu === "real-time") setScheduling(thread, ORDINARY);
     else if (taken.nice !== 0) trySetPriority(thread, 0);
   }
   if (taken.granted.cpu === "real-time") setResourceLimit(pid, RESOURCE.realTime, NO_LIMIT);
   if (taken.granted.memory) writeOomScore(`${pid}`, taken.oomScore);
-}
-
-function listTasks(process: string): number[] {
-  try {
-    return readdirSync(`/proc/${process}/task`).map(Number);
-  } catch {
-    return [];
-  }
 }
 
 function readProc(path: string): string {

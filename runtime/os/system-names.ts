@@ -1,12 +1,9 @@
 // Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server would otherwise block the node, and its
 // peers would fence it.
 
-import { execFileSync } from "node:child_process";
 import { withDeadline } from "./deadline.ts";
+import { LOOKUP_TIMEOUT_MS } from "./group-name.ts";
 import { runCommand } from "./programs/run.ts";
-
-/** A directory server that is down must not hold up a command. */
-const LOOKUP_TIMEOUT_MS = 3_000;
 
 export interface Group {
   readonly name: string;
@@ -37,14 +34,4 @@ export async function findGroups(names: readonly string[]): Promise<(Group | und
 export async function findUserName(uid: number): Promise<string> {
   const [[name = ""] = []] = await lookUp("passwd", [`${uid}`]);
   return name === "" ? `uid ${uid}` : name;
-}
-
-/** Falls back to the number. Blocks, so it is for commands, not for nodes. */
-export function groupName(id: number): string {
-  try {
-    const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS });
-    return line.split(":")[0] || `${id}`;
-  } catch {
-    return `${id}`;
-  }
 }

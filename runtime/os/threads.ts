@@ -1,4 +1,4 @@
-// Starts a node's worker threads.
+// Starts worker threads.
 
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { startThread } from "./scheduling-priority.ts";
@@ -7,6 +7,8 @@ const SOURCES = {
   pulse: "../node/network/worker.ts",
   planner: "../node/planner/worker.ts",
   "closed-check": "../plugin-host/package/closed-worker.ts",
+  "web-query": "../web/query-threads/worker.ts",
+  "demo-relay": "../cli/demo/relay-worker.ts",
 } as const;
 
 /** At normal priority. Node 20 cannot start a worker from TypeScript source, so tsx is registered in it first. */

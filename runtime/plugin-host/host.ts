@@ -18,6 +18,7 @@ import { planDeviceCall } from "./calls/devices.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
+import { repeatedAfterSpawnerLoss } from "./calls/spawner-loss.ts";
 import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
@@ -164,9 +165,9 @@ function agentPlanner(
   const scripts = new ScriptAgents(classes, deps, started);
   return (requested) => {
     const call = withStartParameters(requested, started);
-    if (scripts.serves(call)) return scripts.plan(call);
+    if (scripts.serves(call)) return repeatedAfterSpawnerLoss(call, scripts.plan(call));
     onPlugin(call);
-    return agents.plan(call);
+    return repeatedAfterSpawnerLoss(call, agents.plan(call));
   };
 }
 

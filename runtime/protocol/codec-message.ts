@@ -15,7 +15,7 @@ import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 import { serviceMessageSchemas } from "./peer/services.ts";
 
 /** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
-const BOUNDS = { maxBytes: 64 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
+const BOUNDS = { maxBytes: 128 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
 /** A bundle is an array of small byte strings; large messages travel alone. */
 const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } as const;
 /** CBOR major types, from the first byte. A single message is a map. */

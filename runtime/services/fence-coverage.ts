@@ -25,8 +25,8 @@ export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly 
   const before = known.get(configuration);
   if (before?.nodes === nodes.join(" ")) return before.gaps;
   for (const target of nodes) {
-    const gap = gapOf(cib, moment, target, nodes);
-    if (gap !== undefined) gaps.set(target, gap);
+    const { gap } = usableLevels(cib, moment, target, nodes);
+    if (gap !== undefined) gaps.set(target, gap.text);
     yield;
   }
   // Rules in the parameters of a device may depend on transient attributes.
@@ -36,30 +36,55 @@ export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly 
   return gaps;
 }
 
-function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly string[]): string | undefined {
-  const covers = (device: FenceDevice): boolean => serves(device, target);
-  const obstacle = (device: FenceDevice): string | undefined => {
-    if (!nodes.some((name) => mayCall(name, device, target, "off"))) {
-      return `No other node may use ${device.id}. Check its location constraints and its pcmk_host_list.`;
+/** Why a node cannot be fenced. `text` says what to do. */
+export interface FenceGap {
+  readonly code: "no-caller" | "agent-refused" | "watchdog" | "level-incomplete" | "device-stopped" | "not-listed";
+  readonly text: string;
+}
+
+/** The levels with which `callers` can fence the node, in the order of the fencer; or why there is none. */
+export function usableLevels(
+  cib: Element,
+  moment: Moment,
+  target: string,
+  callers: readonly string[],
+): { readonly levels: readonly (readonly FenceDevice[])[]; readonly gap?: FenceGap } {
+  const obstacle = (device: FenceDevice): FenceGap | undefined => {
+    if (!callers.some((name) => mayCall(name, device, target, "off"))) {
+      const text = `No other node may use ${device.id}. Check its location constraints and its pcmk_host_list.`;
+      return { code: "no-caller", text };
     }
-    if (device.type !== WATCHDOG) return agentRefusal(device.type);
-    const isArmed = promiseByName(cib, target) !== undefined;
-    const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
-    return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
+    const isWatchdog = device.type === WATCHDOG;
+    const text = isWatchdog ? watchdogObstacle(cib, moment, target) : agentRefusal(device.type);
+    return text === undefined ? undefined : { code: isWatchdog ? "watchdog" : "agent-refused", text };
   };
-  const obstacles = levelsFor(cib, target, covers, moment).map((level) =>
-    level.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
+  const all = levelsFor(cib, target, (device) => serves(device, target), moment).map((level) =>
+    level.map(({ device }) => device),
   );
-  if (obstacles.length > 0) return obstacles.includes(undefined) ? undefined : obstacles[0];
+  const obstacles = all.map((level) => level.map(obstacle).find((gap) => gap !== undefined));
+  const levels = all.filter((_, at) => obstacles[at] === undefined);
+  return levels.length > 0 ? { levels } : { levels, gap: obstacles[0] ?? missingLevel(cib, moment, target) };
+}
+
+function watchdogObstacle(cib: Element, moment: Moment, target: string): string | undefined {
+  const isArmed = promiseByName(cib, target) !== undefined;
+  const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
+  return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
+}
+
+function missingLevel(cib: Element, moment: Moment, target: string): FenceGap {
   const inLevels = readLevels(cib, target, moment).flatMap(({ devices }) => devices);
   if (inLevels.length > 0) {
     const incomplete = `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`;
-    return validateLevel(cib, target, inLevels, moment) ?? incomplete;
+    return { code: "level-incomplete", text: validateLevel(cib, target, inLevels, moment) ?? incomplete };
   }
-  const stopped = readStoppedDevices(cib, moment).find(covers)?.id;
-  return stopped === undefined
-    ? `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`
-    : `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
+  const stopped = readStoppedDevices(cib, moment).find((device) => serves(device, target))?.id;
+  if (stopped !== undefined) {
+    const text = `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
+    return { code: "device-stopped", text };
+  }
+  const text = `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`;
+  return { code: "not-listed", text };
 }
 
 /** Warnings about fence agents that use one fixed plug for several nodes. */

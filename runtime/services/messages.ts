@@ -161,7 +161,7 @@ export interface Recheck {
 /** An event for the log, `status` and the live view. */
 export interface ClusterEvent {
   readonly epochMs: number;
-  /** view, standing, transition, operation, fence, change, disk, plugin, denied, alert, note. */
+  /** view, standing, transition, operation, fence, recovery, change, disk, plugin, denied, alert, note. */
   readonly kind: string;
   readonly code: string;
   /** One sentence: what happened, to what, and why. */
@@ -169,6 +169,8 @@ export interface ClusterEvent {
   readonly severity: "info" | "warning" | "error";
   readonly node?: string;
   readonly resource?: string;
+  /** Instead of `resource`, if it is about several. */
+  readonly resources?: readonly string[];
   readonly durationMs?: number;
 }
 

@@ -11,6 +11,9 @@ const TURNS_IN_SILENCE = 6;
 
 const LONGEST_TURN_MS = 500;
 
+/** The machine yields after this much work. */
+const SLICE_MS = 15;
+
 /** A larger drift of the wall clock is reported to the machine. */
 const WALL_CLOCK_STEP_MS = 20;
 
@@ -52,6 +55,7 @@ export class NodeDriver {
       perform,
       onBug,
       timers: { ...timers, nowMs: () => clock.nowMs() },
+      sliceMs: SLICE_MS,
       gapGuard: {
         // Two turns were missed.
         longerThanMs: 2 * this.turnIntervalMs,

@@ -44,7 +44,7 @@ export function quorumEvent(
   nodes: readonly { readonly id: number }[],
   nameOf: NameOf,
 ): UntimedEvent {
-  const role = quorumState.coordinator === self ? "this node" : nameOf(quorumState.coordinator);
+  const role = `${nameOf(quorumState.coordinator)}${quorumState.coordinator === self ? " (this node)" : ""}`;
   // Every node starts alone, even a removed one, so it is too early for recovery advice.
   const { view } = quorumState;
   const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));

@@ -17,6 +17,7 @@ import { Components } from "./components.ts";
 import type { ControllerEffect } from "./controller/controller.ts";
 import type { ExecutorEffect } from "./executor/executor.ts";
 import type { FencerEffect } from "./fencer/fencer.ts";
+import { HeldChanges } from "./held-changes.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
 import type { RosterEffect } from "./roster/roster.ts";
@@ -31,6 +32,7 @@ const SURVIVOR_FEATURE_LEVEL = 2;
 export class Router extends Components {
   readonly #deps: RouterDeps;
   #queue: ComponentInput[] = [];
+  readonly #heldChanges = new HeldChanges();
   #isQuiet = true;
   /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
   readonly #startedEmpty: boolean;
@@ -71,6 +73,7 @@ export class Router extends Components {
         assert(count <= MAX_DELIVERIES_PER_STEP, "the components of a node exchange inputs without end");
         this.#deliver(item);
       }
+      if (!this.controller.holdsChanges) this.#stepKernel(this.#heldChanges.release());
       if (this.#queue.length === 0 && this.watchdogs.isUsed) this.#reportQuiet();
     }
   }
@@ -91,7 +94,7 @@ export class Router extends Components {
     const nowMs = this.#nowMs;
     switch (item.part) {
       case "kernel":
-        for (const effect of this.kernel.step(item.input, nowMs)) this.#fromKernel(effect);
+        this.#stepKernel(this.#heldChanges.admit(item.input, this.controller.holdsChanges));
         if (item.input.type !== "wall-clock") break;
         this.rules.setWallClock(item.input.epochMs, nowMs);
         this.#checkRules();
@@ -121,6 +124,10 @@ export class Router extends Components {
         for (const effect of this.roster.step(item.input, nowMs)) this.#fromRoster(effect);
         break;
     }
+  }
+
+  #stepKernel(inputs: readonly KernelInput[]): void {
+    for (const input of inputs) for (const effect of this.kernel.step(input, this.#nowMs)) this.#fromKernel(effect);
   }
 
   #broadcastCib(cib: Element): void {

@@ -205,6 +205,11 @@ function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" 
   }
 }
 
+/** Whether a pattern of `net` is a URL once it is filled in. One whose parameter is unset grants nothing. */
+export function grantsUrl(permissions: Permissions, values: Values): boolean {
+  return (permissions.net ?? []).some((pattern) => expand(pattern, values, true).some((one) => one.includes("://")));
+}
+
 /** The permission that grants a request; undefined if there is none. */
 export function findGrant(
   permissions: Permissions,

@@ -11,7 +11,7 @@ const MAX_OUT_OF_ORDER = 128;
 const MAX_SELECTIVE_ACKS = 64;
 
 /** Larger messages are dropped: no sender could have queued them. */
-const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
+const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
 /** Messages buffered until the view that admits their sender. */
 const MAX_EARLY_MESSAGES = 1024;

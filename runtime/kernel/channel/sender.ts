@@ -15,7 +15,7 @@ const MIN_WINDOW_FRAGMENTS = 8;
 export const MAX_BURST_FRAGMENTS = 32;
 
 /** Per peer. A peer with a longer backlog is too slow to be a member. */
-export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
+export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 
 /** The channel is broken if a reachable peer acknowledges nothing for this long. */
 export const STALL_LIMIT_MS = 5_000;

@@ -3,8 +3,8 @@
 import type { CibChange } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-/** Includes the status. A message holds 64 MiB, and a snapshot also carries the history and the deduplication table. */
-export const MAX_CIB_BYTES = 32 * 1024 * 1024;
+/** Includes the status. A message holds 128 MiB, and a snapshot also carries the history and the deduplication table. */
+export const MAX_CIB_BYTES = 64 * 1024 * 1024;
 
 /** The whole CIB is measured only after this much growth, because that is slow. */
 export const MEASURED_EVERY_BYTES = 1024 * 1024;

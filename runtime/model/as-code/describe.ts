@@ -12,7 +12,8 @@ import {
 import { shortName } from "../agent-names.ts";
 import { constraintText } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
-import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert.ts";
+import { FAILURES_ONLY } from "../edits/alert.ts";
+import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { referencedIds } from "../records/agent-written.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";

@@ -4,7 +4,7 @@
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
 import { isRecord } from "../../kernel/objects.ts";
-import { ALERT_KINDS } from "../edits/alert.ts";
+import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { didYouMean } from "../nearest.ts";
 
 /** `at` is the line and column in the evaluated module; the caller maps it to a source file. */

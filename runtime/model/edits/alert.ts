@@ -5,16 +5,13 @@ import type { CibPath } from "../../kernel/messages.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
+import type { AlertKind } from "./alert-kinds.ts";
 import { refusedId } from "./create.ts";
 import { metaTarget } from "./meta.ts";
 import { readOption } from "./options.ts";
 import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts";
 
 const ALERTS: CibPath = [{ name: "configuration" }, { name: "alerts" }];
-
-/** Event kinds, as named on the command line and in the <select_*> elements. */
-export const ALERT_KINDS = ["nodes", "fencing", "resources", "attributes"] as const;
-export type AlertKind = (typeof ALERT_KINDS)[number];
 
 /** The meta attribute of an alert or a recipient that filters out everything but failures. Pacemaker ignores it. */
 export const FAILURES_ONLY = "failures-only";

@@ -6,10 +6,10 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import { CONSTRAINTS, configSection } from "../cib/sections.ts";
-import type { ResourceStatus } from "../status/schema.ts";
+import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
-import { type EditResult, findAnyNode, findResource, plan, putConstraint } from "./plan.ts";
+import { type EditResult, findAnyNode, findResource, plan, putConstraint, type ResourcePlace } from "./plan.ts";
 
 export interface MoveOptions {
   /** The target node. Without it, the resource is banned from its current node. */
@@ -55,7 +55,8 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
       (location) => location.attributes["id"] === `cli-prefer-${resource}` || nodeOf(location) === node.name,
     );
     const created = constraint(resource, node.name, "INFINITY", options);
-    const wait = unavailabilityNote(cib, node.name);
+    const status = clusterStatus(cib);
+    const wait = unavailabilityNote(cib, status, node.name);
     const when = wait === undefined ? "" : ` as soon as ${node.name} is online again`;
     return plan(
       [
@@ -63,7 +64,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
         putConstraint(created),
       ],
       `"${resource}" will run on ${node.name}${untilText(options)}${when}.`,
-      [...(wait === undefined ? [] : [wait]), stayNote(resource, options)],
+      [...(wait === undefined ? cloneNotes(status, place, node.name) : [wait]), stayNote(resource, options)],
     );
   }
   const from =
@@ -80,9 +81,19 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   );
 }
 
+/** A move to a node takes no instance of a plain clone off its other nodes. */
+function cloneNotes({ resources }: ClusterStatus, place: ResourcePlace, node: string): string[] {
+  const { id = "" } = place.element.attributes;
+  const top = findStatus(resources, (place.parents[0] ?? place.element).attributes["id"] ?? "");
+  if (top?.kind !== "clone" || !activeNodes(findStatus([top], id), false).includes(node)) return [];
+  return [
+    `The clone has an instance on ${node} already, so this only makes it prefer ${node}. To take an instance off a node: "systole resource ban ${id} NODE".`,
+  ];
+}
+
 /** Explains why a node cannot take resources now, and how to change that; undefined if it can. */
-function unavailabilityNote(cib: Element, name: string): string | undefined {
-  const node = clusterStatus(cib).nodes.find((one) => one.name === name);
+function unavailabilityNote(cib: Element, { nodes }: ClusterStatus, name: string): string | undefined {
+  const node = nodes.find((one) => one.name === name);
   if (node === undefined) return undefined;
   const effect = "so nothing moves there now";
   const transient = !hasPermanentStandby(cib, name);

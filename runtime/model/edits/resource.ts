@@ -6,7 +6,7 @@ import { defaultsTarget, metaTarget } from "./meta.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan } from "./plan.ts";
 
-function isStopped(element: Element): boolean {
+export function isStopped(element: Element): boolean {
   return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
 }
 

@@ -13,7 +13,8 @@ import {
   type SafetyRecord,
   safetyChanges,
 } from "../records/safety-state.ts";
-import { type EditResult, plan } from "./plan.ts";
+import { type EditResult, plan, resourcePlaces } from "./plan.ts";
+import { isStopped } from "./resource.ts";
 
 const MAX_CONFLICTS_SHOWN = 5;
 /** Root attributes that every change updates. */
@@ -57,12 +58,20 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const [wanted = runs] = cib.children;
   if (diffElements(runs, wanted).length > 0)
     edits.push({ edit: "replace-configuration", element: wanted }, ...lockEdits(now, cib));
-  if (edits.length > 0) return plan(edits, `Change ${number} is undone.`);
+  if (edits.length > 0) return plan(edits, `Change ${number} is undone.`, disabledNotes(now, cib));
   if (kept.length === 0) return plan([], `Nothing of change ${number} is left to undo.`);
   return {
     code: "protected",
     refused: `Change ${number} cannot be undone: it only changed records that the cluster keeps itself (${kept.join(", ")}).`,
   };
+}
+
+/** A deletion first disables the resource, in a change of its own. */
+function disabledNotes(now: Element, next: Element): string[] {
+  const present = resourcePlaces(now);
+  return [...resourcePlaces(next)]
+    .filter(([id, { element }]) => !present.has(id) && isStopped(element))
+    .map(([id]) => `"${id}" comes back disabled. To enable it: systole resource start ${id}`);
 }
 
 function isLock({ kind }: SafetyRecord): boolean {

@@ -2,20 +2,19 @@
 
 import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
-import { BLOT, isSecretName } from "../secrets.ts";
+import { BLOT, isSecretName, resourceOfAttribute } from "../secrets.ts";
 import type { NodeStatus } from "./schema.ts";
 
 /** The cluster's own state, which other parts of the status show. */
 const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|maintenance|shutdown|terminate)$)/;
-/** These names contain a resource id, which may look like the name of a secret: `master-keycloak`. */
-const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
 
 const MAX_VALUES = 3;
 const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;
 
 export function redactedAttribute(name: string, value: string): string {
-  return value !== "" && isSecretName(name) && !PER_RESOURCE.test(name) ? BLOT : redactPasswordsInValue(value);
+  const isSecret = value !== "" && isSecretName(name) && resourceOfAttribute(name) === undefined;
+  return isSecret ? BLOT : redactPasswordsInValue(value);
 }
 
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {

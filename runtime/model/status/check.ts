@@ -28,6 +28,8 @@ export function findingsOf(status: ClusterStatus): Finding[] {
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
   }
   found.push(...resources.flatMap((resource) => resourceFindings(resource, false)));
+  for (const { id } of status.maintenance ? [] : resources.filter(lacksPromotedInstance))
+    found.push({ level: 2, text: `${id} has no promoted instance` });
   for (const { id, activities } of promotablePrimitives(resources))
     for (const { node, pending } of activities)
       if (pending !== undefined) found.push({ level: 1, text: `${id} is ${pending} on ${node}` });
@@ -58,7 +60,16 @@ function resourceFindings(resource: ResourceStatus, disabledAbove: boolean): Fin
   ];
 }
 
-function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable = false): ResourceStatus[] {
+/** True for a promotable clone that runs and should have a promoted instance, but neither has one nor is getting one. */
+export function lacksPromotedInstance(resource: ResourceStatus): boolean {
+  const instances = promotablePrimitives([resource])
+    .filter((one) => one.managed && !one.maintenance && !one.disabled && !one.keptUnpromoted)
+    .flatMap(({ activities }) => activities);
+  const runs = instances.some(({ role, failed }) => role !== "Stopped" && !failed);
+  return runs && !instances.some(({ role, pending }) => role === "Promoted" || pending === "promoting");
+}
+
+export function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable = false): ResourceStatus[] {
   return resources.flatMap((resource) => {
     const { kind, members } = resource;
     if (kind === "primitive") return isPromotable ? [resource] : [];

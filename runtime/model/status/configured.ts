@@ -9,7 +9,7 @@ import { eachInSteps, type Steps } from "../steps.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { parseBoolean } from "../values/text.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
-import { isPromotable, stoppedStatus } from "./resources.ts";
+import { isKeptUnpromoted, isPromotable, stoppedStatus, topOf } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
 export const REMOTE_AGENT = "ocf:pacemaker:remote";
@@ -60,8 +60,7 @@ function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configura
 
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
   const { id, meta } = resource;
-  let top = resource;
-  while (top.parent !== undefined) top = top.parent;
+  const top = topOf(resource);
   return {
     id,
     agent: agentOf(resource),
@@ -72,10 +71,7 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
     fencesOnFailedStop: fencesOnFailedStop(resource, configuration),
     isManaged: parseBoolean(meta.get("is-managed")) !== false && parseBoolean(meta.get("maintenance")) !== true,
     isProbed: top.config.name !== "bundle" && top.meta.get("clone-max") !== "0",
-    wantsPromotion:
-      isPromotable(top) &&
-      !/^(?:unpromoted|slave)$/i.test(meta.get("target-role") ?? "") &&
-      (top.meta.get("promoted-max") ?? top.meta.get("master-max")) !== "0",
+    wantsPromotion: isPromotable(top) && !isKeptUnpromoted(resource),
   };
 }
 

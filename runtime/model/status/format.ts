@@ -175,16 +175,18 @@ function whereText(activities: readonly Activity[]): string {
     .join("; ");
 }
 
-export function failureText({ resource, node, count, threshold, operation }: Failure): string {
-  const remedy = `After the fix: ${commandLine("resource", "cleanup", resource)}`;
+export function failureText(failure: Failure): string {
+  return `${failCountText(failure)}. After the fix: ${commandLine("resource", "cleanup", failure.resource)}`;
+}
+
+/** "web is banned from node1 after a failed start" */
+export function failCountText({ resource, node, count, threshold, operation }: Failure): string {
   const plural = count === 1 ? "" : "s";
-  if (count >= INFINITY)
-    return `${resource} is banned from ${node} after a failed ${operation ?? "operation"}. ${remedy}`;
+  if (count >= INFINITY) return `${resource} is banned from ${node} after a failed ${operation ?? "operation"}`;
   // A threshold of 0 means none.
-  if (threshold === undefined || threshold <= 0)
-    return `${resource} failed on ${node} ${count} time${plural}. ${remedy}`;
-  if (count >= threshold) return `${resource} is banned from ${node} after ${count} failure${plural}. ${remedy}`;
-  return `${resource} failed on ${node} ${count} time${plural}, moves away at ${threshold}. ${remedy}`;
+  if (threshold === undefined || threshold <= 0) return `${resource} failed on ${node} ${count} time${plural}`;
+  if (count >= threshold) return `${resource} is banned from ${node} after ${count} failure${plural}`;
+  return `${resource} failed on ${node} ${count} time${plural}, moves away at ${threshold}`;
 }
 
 /** Identical failures of one operation, on one or more nodes. */

@@ -12,6 +12,13 @@ import type { NodeState, NodeStatus } from "./schema.ts";
 /** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
 
+export const RESTARTED_UNCLEAN = "it has restarted after a failure, and has to be fenced before it can take part";
+
+/** The node is lost, or is a member again without having been fenced. */
+export function needsFence({ state, reason }: Pick<NodeStatus, "state" | "reason">): boolean {
+  return state === "unclean" || reason === RESTARTED_UNCLEAN;
+}
+
 /** A node's state, before its resources are considered. */
 export interface NodeFacts {
   readonly id: string;
@@ -102,9 +109,11 @@ function deriveState(
   const written = recordedState(nodeState, attributes, context);
   const view = context.quorumState?.view;
   if (view === undefined) return written;
-  const present = view.members.some((member) => `${member.id}` === id);
-  if (present) {
+  const member = view.members.find((one) => `${one.id}` === id);
+  if (member !== undefined) {
     if (written.state === "online" || written.state === "shutting-down") return written;
+    const hasRestarted = Number(nodeState?.attributes["systole-incarnation"]) < member.incarnation;
+    if (written.state === "unclean" && hasRestarted) return { state: "pending", reason: RESTARTED_UNCLEAN };
     return { state: "pending", reason: "it is a member, but does not take part yet" };
   }
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;

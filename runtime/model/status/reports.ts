@@ -65,7 +65,8 @@ const SCALES: ReadonlyMap<string, Scale> = new Map([
   ["percent", Object.entries({ "%": 1 })],
 ]);
 
-function figureText([name, value]: readonly [string, number]): string {
+/** "lag 1.5 MiB" */
+export function figureText([name, value]: readonly [string, number]): string {
   const words = name.split(/(?=[A-Z])/).map((word) => word.toLowerCase());
   const scale = SCALES.get(words.at(-1) ?? "") ?? [];
   const step = scale.findLast(([, size], at) => at === 0 || size <= Math.abs(value));

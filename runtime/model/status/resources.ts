@@ -27,6 +27,18 @@ export function isPromotable({ config, meta }: ConfiguredResource): boolean {
   return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
 }
 
+export function topOf(resource: ConfiguredResource): ConfiguredResource {
+  return resource.parent === undefined ? resource : topOf(resource.parent);
+}
+
+/** True in a promotable clone whose options keep all instances unpromoted. */
+export function isKeptUnpromoted(primitive: ConfiguredResource): boolean {
+  const top = topOf(primitive);
+  if (!isPromotable(top)) return false;
+  const promotedMax = top.meta.get("promoted-max") ?? top.meta.get("master-max");
+  return promotedMax === "0" || /^(?:unpromoted|slave)$/i.test(primitive.meta.get("target-role") ?? "");
+}
+
 function kindOf(resource: ConfiguredResource): ResourceStatus["kind"] {
   const { name } = resource.config;
   if (name === "clone" || name === "master") return isPromotable(resource) ? "promotable" : "clone";
@@ -55,6 +67,7 @@ export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
     id,
     kind,
     ...(kind === "primitive" ? { agent: agentOf(resource) } : {}),
+    ...(kind === "primitive" && isKeptUnpromoted(resource) ? { keptUnpromoted: true } : {}),
     disabled: isDisabled(resource),
     managed: parseBoolean(meta.get("is-managed")) !== false,
     maintenance: parseBoolean(meta.get("maintenance")) === true,

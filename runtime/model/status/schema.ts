@@ -88,6 +88,8 @@ export interface ResourceStatus {
   readonly activities: readonly Activity[];
   /** Of a primitive without activities: the first node that has yet to probe it. It may be running there. */
   readonly unprobedOn?: string;
+  /** Of a primitive in a promotable clone: target-role or promoted-max forbids its promotion. */
+  readonly keptUnpromoted?: boolean;
   readonly members: readonly ResourceStatus[];
 }
 
@@ -108,6 +110,7 @@ const ResourceBaseSchema = Type.Object({
   failed: Type.Boolean(),
   activities: Type.Array(ActivitySchema),
   unprobedOn: Type.Optional(Type.String()),
+  keptUnpromoted: Type.Optional(Type.Boolean()),
 });
 
 const ResourceStatusSchema = Type.Cyclic(

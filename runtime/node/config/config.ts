@@ -74,6 +74,8 @@ export interface NodeConfig {
   readonly watchdog: WatchdogSettings;
   /** File that records every use of a permission by a plugin, and every control API request. Default: none. */
   readonly audit?: string;
+  /** Whether the status reports a denied scheduling priority as a problem. Default: true. */
+  readonly warnWithoutPriority: boolean;
   /** The Unix group of each role. */
   readonly access: { readonly readOnly: string; readonly change: string };
   readonly sandbox: {
@@ -306,6 +308,7 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     quorum: quorum(config, nodes, file),
     ...arbiter(config, file),
     gatherMonitors: config.gatherMonitors ?? true,
+    warnWithoutPriority: config.warnWithoutPriority ?? true,
     plugins: config.plugins ?? [],
     trustedPlugins: config.trustedPlugins ?? [],
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),

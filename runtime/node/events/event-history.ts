@@ -30,7 +30,8 @@ export function eventFilter(query: EventQuery): (event: ClusterEvent) => boolean
     if (event.epochMs < sinceEpochMs || event.epochMs > untilEpochMs) return false;
     if (node !== undefined && event.node !== node) return false;
     if (text !== undefined && !event.text.toLowerCase().includes(text)) return false;
-    return resources === undefined || (event.resource !== undefined && resources.has(baseId(event.resource)));
+    if (resources === undefined) return true;
+    return (event.resources ?? [event.resource]).some((id) => id !== undefined && resources.has(baseId(id)));
   };
 }
 

@@ -10,7 +10,7 @@ import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { BMC_BUSY } from "../../plugin-host/mod.ts";
-import { POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
+import { NO_TIME, POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { levelsFor } from "../../services/fencer/fence.ts";
@@ -18,7 +18,6 @@ import { levelsFor } from "../../services/fencer/fence.ts";
 /** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
 const MAX_PROBLEM_CHARACTERS = 1_000;
-export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 
 export interface PowerCheckDeps {
   readonly self: string;

@@ -8,12 +8,11 @@ import { epochMs } from "../../os/clock.ts";
 import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
-import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import { NO_TIME, type PowerReading } from "../../protocol/peer/power-status.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
-import { NO_TIME } from "./power-check.ts";
 
 /** Right after a start the devices are busy, and the other nodes are starting too. */
 const FIRST_CHECK_MS = 60_000;

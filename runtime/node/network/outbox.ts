@@ -15,6 +15,9 @@ import type { NodeMachine } from "../../services/node.ts";
 /** A longer message travels alone. */
 const BUNDLED_BYTES = 65_536;
 
+/** Encoding and compressing a longer message each take long enough to deserve their own turn of the event loop. */
+const HUGE_BYTES = 1024 * 1024;
+
 /** Under load, these types wait BATCH_DELAY_MS for more of their kind. Any other message flushes them at once. */
 const BATCHED: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result", "operation-noted"]);
 const BATCH_DELAY_MS = 25;
@@ -33,6 +36,7 @@ export class Outbox {
   /** Compression cache: long messages travel alone, and most go to all members. */
   readonly #packed = new Map<Uint8Array, Uint8Array>();
   #isDue = false;
+  #hasHuge = false;
   #cancelDelay: (() => void) | undefined;
 
   constructor(options: OutboxOptions) {
@@ -45,9 +49,10 @@ export class Outbox {
       this.#cancelDelay ??= timers.after(BATCH_DELAY_MS, () => this.flush());
     else if (!this.#isDue) {
       this.#isDue = true;
-      timers.soon(() => this.flush());
+      timers.soon(() => (this.#hasHuge ? timers.soon(() => this.flush()) : this.flush()));
     }
     const bytes = this.#options.codec.encode(message, this.#levelOf(to));
+    this.#hasHuge ||= bytes.length > HUGE_BYTES;
     const others = this.#waiting.get(to);
     if (others === undefined) this.#waiting.set(to, [bytes]);
     else others.push(bytes);
@@ -56,6 +61,7 @@ export class Outbox {
   /** Call before anything that must follow the queued messages. */
   flush(): void {
     this.#isDue = false;
+    this.#hasHuge = false;
     this.#cancelDelay?.();
     this.#cancelDelay = undefined;
     if (this.#waiting.size === 0) return;

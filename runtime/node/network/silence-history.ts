@@ -3,7 +3,7 @@
 
 const DAY_MS = 86_400_000;
 const DAYS = 7;
-/** The timeouts that may be suggested. docs/performance.md has the measurements. */
+/** The timeouts that may be suggested. docs/test-results.md has the measurements. */
 const SHORTER_MS = [300, 500];
 /** A suggested timeout is at least this multiple of the longest silence. */
 const MARGIN = 1.2;

@@ -1,6 +1,7 @@
 // Maps a transport's failure to open to an error code, and names the process that holds a port in use.
 
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { basename } from "node:path";
 import { type ErrorCode, errorText, systemCode } from "../../os/errors.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
@@ -75,12 +76,18 @@ function socketsOf(port: number): Set<string> {
   return inodes;
 }
 
+function processName(pid: string): string {
+  const name = readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+  // Node.js 24 gives all its processes this name.
+  return name === "MainThread" ? basename(readlinkSync(`/proc/${pid}/exe`)) : name;
+}
+
 function ownerOf(inodes: ReadonlySet<string>): Holder | undefined {
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
     try {
       for (const descriptor of readdirSync(`/proc/${pid}/fd`)) {
         if (!inodes.has(readlinkSync(`/proc/${pid}/fd/${descriptor}`))) continue;
-        return { pid: Number(pid), name: readFileSync(`/proc/${pid}/comm`, "utf8").trim() };
+        return { pid: Number(pid), name: processName(pid) };
       }
     } catch {
       // Already gone, or owned by another user.

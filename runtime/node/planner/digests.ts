@@ -4,6 +4,7 @@
 import { hash } from "node:crypto";
 import { createDigest, undigested } from "../../kernel/cib/digest.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { bytesOf } from "../../kernel/cib/size.ts";
 import { eachInSteps } from "../../model/steps.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 
@@ -11,7 +12,13 @@ export function sha256Hex(text: string): string {
   return hash("sha256", text, "hex");
 }
 
-/** Afterwards the digest of this CIB is free, and that of a later one costs only what has changed. */
+/** Afterwards the digest and the size of this CIB are free, and those of a later one cost only what has changed. */
 export async function digestAhead(cib: Element): Promise<void> {
-  await runInSlices(eachInSteps(undigested(sha256Hex, cib), createDigest(sha256Hex)));
+  const digestOf = createDigest(sha256Hex);
+  await runInSlices(
+    eachInSteps(undigested(sha256Hex, cib), (element) => {
+      digestOf(element);
+      bytesOf(element);
+    }),
+  );
 }

@@ -13,33 +13,58 @@ const DUPLICATE_WINDOW_MS = 2_000;
 export function serveEvents(rpc: PeerRpc, find: (query: EventQuery) => Promise<readonly ClusterEvent[]>): void {
   let searches = 0;
   rpc.serve("events", async ({ question }, from) => {
-    if (from === rpc.self) return { events: await find(question) };
+    if (from === rpc.self) return { events: (await find(question)).map(packed) };
     if (searches >= MAX_SEARCHES) return undefined;
     searches += 1;
     try {
-      return { events: await find(question) };
+      return { events: (await find(question)).map(packed) };
     } finally {
       searches -= 1;
     }
   });
 }
 
+/** Older nodes drop a response that has an unknown member, so a list travels in `resource`. Ids have no spaces. */
+function packed({ resources, ...event }: ClusterEvent): ClusterEvent {
+  return resources === undefined ? event : { ...event, resource: resources.join(" ") };
+}
+
+function unpacked(event: ClusterEvent): ClusterEvent {
+  const { resource, ...rest } = event;
+  return event.kind === "recovery" && resource?.includes(" ") ? { ...rest, resources: resource.split(" ") } : event;
+}
+
+export type RecordedEvent = ClusterEvent & { readonly recordedBy: string[] };
+
+/** Oldest first. */
+export function mergeEvents(histories: ReadonlyMap<string, readonly ClusterEvent[]>): RecordedEvent[] {
+  const all = [...histories].flatMap(([by, events]) => events.map((event) => ({ by, event })));
+  const latest = new Map<string, RecordedEvent>();
+  const merged: RecordedEvent[] = [];
+  for (const { by, event } of all.sort((one, other) => one.event.epochMs - other.event.epochMs)) {
+    const key = `${event.code} ${event.node} ${event.text}`;
+    // Only coordinators record a recovery, so two such records are two sides of a partition.
+    const same = event.kind === "recovery" ? undefined : latest.get(key);
+    // What one node recorded twice has happened twice.
+    if (same !== undefined && event.epochMs - same.epochMs <= DUPLICATE_WINDOW_MS && !same.recordedBy.includes(by)) {
+      same.recordedBy.push(by);
+      continue;
+    }
+    const recorded = { ...event, recordedBy: [by] };
+    latest.set(key, recorded);
+    merged.push(recorded);
+  }
+  return merged;
+}
+
 /** The matching events, oldest first, and the members that did not respond. */
 export async function collectEvents(
   rpc: PeerRpc,
   question: EventQuery,
-): Promise<{ readonly events: readonly ClusterEvent[]; readonly silent: readonly NodeId[] }> {
+  nameOf: (id: NodeId) => string,
+): Promise<{ readonly events: readonly RecordedEvent[]; readonly silent: readonly string[] }> {
   const responses = await rpc.callAll("events", { question });
-  const lastSeenMs = new Map<string, number>();
-  const events = responses
-    .flatMap(({ result }) => result?.events ?? [])
-    .sort((one, other) => one.epochMs - other.epochMs)
-    .filter(({ epochMs, code, text }) => {
-      const key = `${code} ${text}`;
-      const before = lastSeenMs.get(key);
-      lastSeenMs.set(key, epochMs);
-      return before === undefined || epochMs - before > DUPLICATE_WINDOW_MS;
-    });
-  const silent = responses.filter(({ result }) => result === undefined).map(({ from }) => from);
-  return { events: events.slice(-question.limit), silent };
+  const histories = new Map(responses.map(({ from, result }) => [nameOf(from), result?.events.map(unpacked) ?? []]));
+  const silent = responses.filter(({ result }) => result === undefined).map(({ from }) => nameOf(from));
+  return { events: mergeEvents(histories).slice(-question.limit), silent };
 }

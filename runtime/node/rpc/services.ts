@@ -11,10 +11,12 @@ import type { PowerReading } from "../../protocol/peer/power-status.ts";
 import type { AgentRequest, DisturbingPlan, RequestOutcome } from "../../services/messages.ts";
 import type { NodeSettings } from "../config/node-settings.ts";
 import type { EventHistory } from "../events/event-history.ts";
+import type { NetworkLink } from "../network/worker-link.ts";
 import { serveAgentRequests } from "./agent-requests.ts";
 import { serveBundles } from "./bundles.ts";
 import { serveEvents } from "./events.ts";
 import { serveHealthCheck } from "./health-check.ts";
+import { serveLinks } from "./links.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 import { serveTrials } from "./plugin-trial.ts";
 import { servePowers } from "./power-status.ts";
@@ -22,6 +24,7 @@ import { servePowers } from "./power-status.ts";
 /** None of these functions rejects. */
 export interface RpcServiceDeps {
   readonly plugins: PluginHost;
+  readonly network: Pick<NetworkLink, "report">;
   readonly history: Pick<EventHistory, "find">;
   readonly settings: Pick<NodeSettings, "runStep">;
   readonly redact: (text: string) => string;
@@ -43,6 +46,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   serveTrials(rpc, async (trial) => plugins.trust.prove(trial));
   serveEvents(rpc, (query) => deps.history.find(query, deps.redact));
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
+  serveLinks(rpc, () => deps.network.report());
   servePowers(rpc, thisMachine(), deps.readPowers);
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
   // A report is expensive, so concurrent requests share one.

@@ -82,3 +82,12 @@ export function isAlive(identity: ProcessIdentity): boolean {
 export function allPids(): number[] {
   return readdirSync("/proc").map(Number).filter(Number.isInteger);
 }
+
+/** Thread ids; none if the process is gone. */
+export function threadsOf(pid: number | "self"): number[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).map(Number);
+  } catch {
+    return [];
+  }
+}

@@ -1,7 +1,6 @@
 // Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so concurrent searches share one scan, and
 // a scan caches what it has read.
 
-import type { ChildProcess } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { concurrencyLimit } from "../concurrency.ts";
@@ -48,13 +47,13 @@ async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
   return found;
 }
 
-/** Tokens of this process's direct children, by pid. The pid cannot be reused before the child's exit event. */
+/** Tokens of the services that this process has started, by pid, until their exit. */
 const children = new Map<number, string>();
 
 /** Registers a child as the first process of the service with that token. */
-export function registerService(child: ChildProcess, pid: number, token: string): void {
+export function registerService(pid: number, token: string, exited: Promise<unknown>): void {
   children.set(pid, token);
-  child.once("exit", () => children.delete(pid));
+  void exited.then(() => children.delete(pid));
 }
 
 interface ProcessTags {

@@ -1,21 +1,18 @@
 // Runs one command: without a shell, in its own process group, with bounded output, and killed at the call's deadline.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText, systemCode } from "../errors.ts";
-import { startAs } from "../scheduling-priority.ts";
+import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
 import { isInstalled, visibleStats } from "./find-program.ts";
-import { discardOutput } from "./leftover-output.ts";
+import { resourceStarts } from "./spawner/start-queue.ts";
 import { startAsUser } from "./user.ts";
 
 /** For stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
 /** Between SIGTERM and SIGKILL, when a command is aborted. */
-export const KILL_GRACE_MS = 500;
-/** How long to wait for output after the command exits: a leftover process may hold the pipe open. */
-const OUTPUT_GRACE_MS = 200;
+const KILL_GRACE_MS = 500;
 
 /** Explains why a program could not be started. `path` is the PATH that was searched. */
 export function startError(
@@ -54,39 +51,34 @@ export function startError(
   });
 }
 
-/** Signals the process group of a running child. */
-export function signalGroup(child: ChildProcess, signal: string): void {
-  // Until the exit event, the pid still belongs to the child (at least as a zombie), so the group is the right one.
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+/** The result of a program is unknown. */
+export function lostError(program: string): AgentError {
+  return new AgentError("generic", `${program} has no result, because the node's spawner process has ended.`);
+}
+
+/**
+ * Starts a process. Those of resources are queued; all others, such as fence agents, start at once. The caller must check the signal afterwards.
+ * Rejects with the signal's reason, or with an AgentError whose cause is the system's error.
+ */
+export async function startChild(
+  program: string,
+  request: ChildRequest,
+  { signal, forResource: resource }: Pick<RunContext, "signal" | "forResource">,
+): Promise<Child> {
+  signal.throwIfAborted();
   try {
-    process.kill(-child.pid, signal);
-  } catch {
-    // The whole group has just exited.
+    return await (resource === undefined ? spawnChild(request) : resourceStarts.start(request, { resource, signal }));
+  } catch (cause) {
+    signal.throwIfAborted();
+    throw Object.assign(startError(program, request.directory, cause, request.env["PATH"]), { cause });
   }
 }
 
-/** Calls `done` once the program has exited and its output has ended or timed out. The caller must stop reading then. */
-export function afterOutput(child: ChildProcess, done: () => void): void {
-  child.once("exit", () => {
-    let isDone = false;
-    const finish = (): void => {
-      if (isDone) return;
-      isDone = true;
-      clearTimeout(timer);
-      done();
-      for (const pipe of [child.stdout, child.stderr]) discardOutput(pipe);
-    };
-    // Poll the pipes once more first, in case this process was stalled.
-    const timer = setTimeout(() => setImmediate(finish), OUTPUT_GRACE_MS);
-    child.once("close", finish);
-  });
-}
-
 /** Terminates the group without waiting for it. */
-function terminateGroup(child: ChildProcess): void {
-  signalGroup(child, "SIGTERM");
-  const timer = setTimeout(() => signalGroup(child, "SIGKILL"), KILL_GRACE_MS);
-  child.once("exit", () => clearTimeout(timer));
+export function terminateGroup(child: Child): void {
+  child.signalGroup("SIGTERM");
+  const timer = setTimeout(() => child.signalGroup("SIGKILL"), KILL_GRACE_MS);
+  void child.exited.then(() => clearTimeout(timer));
 }
 
 /** Collects a stream up to the limit, then calls `overflow`. Without `overflow`, drops the oldest output. */
@@ -100,8 +92,6 @@ function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): (
     while (overflow === undefined && size > OUTPUT_LIMIT_BYTES && chunks.length > 1)
       size -= chunks.shift()?.length ?? 0;
   });
-  // The exit status is more informative than a broken pipe.
-  stream?.on("error", () => undefined);
   return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }
 
@@ -112,61 +102,52 @@ export interface RunContext {
   readonly user?: { readonly uid: number; readonly gid: number };
   /** For a script agent: on abort its whole group is killed at once, and it is never killed for excess output. */
   readonly isAgent?: boolean;
+  /** The resource whose agent runs it, if any. Such starts are queued. */
+  readonly forResource?: string | undefined;
 }
 
 /** Resolves when the command exits; see `Run` in sdk/context.ts for how it rejects. */
-export function runCommand(
+export async function runCommand(
   program: string,
   args: readonly string[],
   options: RunOptions,
-  { signal, childEnvironment, user, isAgent = false }: RunContext,
+  context: RunContext,
 ): Promise<RunResult> {
-  const directory = options.directory ?? "/";
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const started = startAsUser(options.user, { program, args, directory }, (variables) =>
-      environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
-    );
-    // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
-    const stdin = options.input === undefined ? "ignore" : "pipe";
-    const stdio = [stdin, "pipe", "pipe"] as const;
-    const how = { cwd: directory, env: started.env, detached: true, stdio: [...stdio], ...user };
-    const start = () => spawn(started.file, [...started.args], how);
-    const child = startAs("program", start);
+  const { signal, childEnvironment, user, isAgent = false } = context;
+  const { directory = "/", input } = options;
+  signal.throwIfAborted();
+  const started = startAsUser(options.user, { program, args, directory }, (variables) =>
+    environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
+  );
+  const hasInput = input !== undefined;
+  const child = await startChild(program, { role: "program", ...started, directory, hasInput, user }, context);
+  return await new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
       signal.removeEventListener("abort", onAbort);
+      terminateGroup(child);
       reject(error);
     };
-    const onAbort = (): void => {
-      // Wait for the exit: the agent's output is useful, and nothing else may run before it is gone.
-      if (isAgent) {
-        signalGroup(child, "SIGKILL");
-        return;
-      }
-      terminateGroup(child);
-      fail(signal.reason);
-    };
-    const tooMuch = (): void => {
-      terminateGroup(child);
+    // Wait for an agent's exit: its output is useful, and nothing else may run before it is gone.
+    const onAbort = (): void => (isAgent ? child.signalGroup("SIGKILL") : fail(signal.reason));
+    const tooMuch = (): void =>
       fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was terminated.`));
-    };
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
-    signal.addEventListener("abort", onAbort, { once: true });
-    child.once("error", (error) => fail(startError(program, directory, error, started.env["PATH"])));
-    afterOutput(child, () => {
+    void child.finished.then((status) => {
       signal.removeEventListener("abort", onAbort);
-      const result = { code: child.exitCode ?? -1, stdout: stdout(), stderr: stderr() };
+      if (status === undefined) return reject(lostError(program));
+      const result = { code: status.code, stdout: stdout(), stderr: stderr() };
       if (result.code === 0 || options.allowFailure === true) resolve(result);
-      else reject(new AgentError("generic", failure(program, result, child.signalCode)));
+      else reject(new AgentError("generic", failure(program, result, status.signal)));
     });
-    child.stdin?.on("error", () => undefined);
-    child.stdin?.end(options.input);
+    if (signal.aborted) return onAbort();
+    signal.addEventListener("abort", onAbort, { once: true });
+    child.stdin?.end(input);
   });
 }
 
-function failure(program: string, result: RunResult, ended: string | null): string {
-  const how = ended === null ? `exit code ${result.code}` : `signal ${ended}`;
+function failure(program: string, result: RunResult, ended: string | undefined): string {
+  const how = ended === undefined ? `exit code ${result.code}` : `signal ${ended}`;
   const output = oneLine(result.stderr.trim() || result.stdout.trim(), 300);
   return `${program} failed with ${how}${output === "" ? " and said nothing" : `: ${output}`}`;
 }

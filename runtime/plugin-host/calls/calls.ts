@@ -4,6 +4,7 @@
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
 import { poll } from "../../os/poll.ts";
+import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { CallInFlight } from "../types.ts";
@@ -38,7 +39,7 @@ export type Planners = {
 
 /** The calls in flight. */
 export interface Calls {
-  /** Never rejects, and resolves no later than the deadline. */
+  /** Never rejects, and resolves at the deadline at the latest, unless an aborted start of a process is still under way. */
   make<Kind extends CalledKind>(
     kind: Kind,
     call: PluginCalls[Kind]["call"],
@@ -96,6 +97,9 @@ class Call<Outcome> {
     try {
       // Always yields, so that the work begins after the step that requested it.
       await this.#hung.waitForRoom(plan.subject, this.#lifetime);
+      // The executor has a deadline of its own, and may not have waited for the outcome of the call before.
+      const starts = resourceStarts.abandonedStarts(plan.subject);
+      if (starts !== undefined) await starts;
       this.#lifetime.throwIfOver();
       outcome = await plan.perform(this.#lifetime);
     } catch (error) {
@@ -138,7 +142,10 @@ class Call<Outcome> {
     this.hasOutcome = true;
     clearTimeout(this.#deadlineTimer);
     this.#lifetime.end(why);
-    this.#caller.resolve(outcome);
+    // No process may start after the outcome of its call: a stop that follows would miss it.
+    const starts = resourceStarts.abandonedStarts(this.plan.subject);
+    if (starts === undefined) this.#caller.resolve(outcome);
+    else void starts.then(() => this.#caller.resolve(outcome));
   }
 }
 

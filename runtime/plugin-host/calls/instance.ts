@@ -1,5 +1,6 @@
 // Binds a plugin to one resource or device: its parameters, grants, tagged log and redaction.
 
+import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
@@ -138,7 +139,6 @@ export function createInstance(
   read: typeof readParameters = readParameters,
 ): Instance {
   const { name, permissions } = plugin;
-  if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) deps.onNetworkUser?.();
   const path = pluginPath(plugin.kind, name);
   const who = `${resource} (${referenceOf(plugin.kind, name)})`;
   // The lenient reader also tolerates missing secrets.
@@ -150,6 +150,7 @@ export function createInstance(
     deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
   );
   const placeholders = { ...values, ...more, node: deps.nodeName, resource };
+  if (grantsUrl(permissions, placeholders)) deps.onNetworkUser?.();
   const { onUse: audit } = deps;
   let sideEffects = 0;
   const onUse = (request: GrantRequest, allowed: boolean): void => {
@@ -181,6 +182,7 @@ export function createInstance(
     daemons: deps.daemons,
     limits,
     childEnvironment: deps.childEnvironment,
+    forResource: plugin.kind === "resource-agent" ? resource : undefined,
     ...given({ cluster: deps.cluster, replaceRecord: deps.replaceRecord, onRecheck: deps.onRecheck }),
     onAttribute: notify,
     onPromotionScore: (score) => notify(promotionAttribute(resource), score === null ? null : `${score}`),

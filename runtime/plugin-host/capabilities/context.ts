@@ -89,6 +89,8 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly daemons: Daemons;
   readonly limits: InstanceLimits;
   readonly childEnvironment: Readonly<Record<string, string>>;
+  /** The resource, if the plugin is a resource agent. */
+  readonly forResource?: string | undefined;
   /** Absent in a transport. */
   readonly cluster?: ClusterView;
   /** Sets an attribute of this node. Null deletes it. */
@@ -149,12 +151,12 @@ function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: Ca
 }
 
 function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
-  const { grants, limits, childEnvironment } = parts;
+  const { grants, limits, childEnvironment, forResource } = parts;
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
     await checkProgramOptions(parts, options);
-    const { signal } = lifetime;
-    return await limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment }));
+    const context = { signal: lifetime.signal, childEnvironment, forResource };
+    return await limits.during("run", () => runCommand(program, args, options, context));
   };
 }
 
@@ -197,7 +199,7 @@ function checkScore(score: number | undefined): number | null {
 
 function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
   const { grants } = parts;
-  const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact);
+  const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact, parts.forResource);
   return {
     start: guard(async (program, args = [], options = {}) => {
       grants.check({ kind: "daemon", program, args });

@@ -4,7 +4,6 @@
 // process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by a mark that they cannot lose (os/processes/marks.ts) and by the process
 // group. Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { closeSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -19,13 +18,14 @@ import {
   type DaemonOptions,
   type DaemonState,
   type DaemonStop,
+  type ExitStatus,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { bootId, lives, processFacts, signalProcess } from "../../os/processes/find.ts";
-import { freeMark, markProcess, newMark, startMarked } from "../../os/processes/marks.ts";
+import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
+import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
 import {
   findLeftBehind,
   findService,
@@ -33,10 +33,11 @@ import {
   type ServiceTags,
   TOKEN_NAME,
 } from "../../os/processes/service-search.ts";
+import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
-import { startError } from "../../os/programs/run.ts";
+import { startChild } from "../../os/programs/run.ts";
+import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startAsUser } from "../../os/programs/user.ts";
-import { startAs } from "../../os/scheduling-priority.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
@@ -71,9 +72,17 @@ const intention = Compile(intentionSchema);
 
 type Redact = (text: string) => string;
 
+/** The call that starts a daemon. */
+interface StartCall {
+  readonly instance: string;
+  readonly lifetime: Lifetime;
+  readonly redact: Redact;
+  readonly forResource: string | undefined;
+}
+
 export interface Daemons {
-  /** `lifetime`: of the current call. `redact` is applied to quoted output. */
-  of(instance: string, lifetime: Lifetime, redact?: Redact): Daemon;
+  /** `lifetime`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
+  of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): Daemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   stopAll(signal: AbortSignal): Promise<void>;
@@ -88,11 +97,14 @@ export interface DaemonDeps {
   readonly childEnvironment: Readonly<Record<string, string>>;
 }
 
-/** By instance: the last child of this process, and its exit status. */
-type Exits = Map<string, { readonly pid: number; readonly how: Promise<string> }>;
+/** By instance: the last process that this node has started. */
+type Exits = Map<string, Pick<Child, "pid" | "exited">>;
 
-/** The exit event arrives slightly after /proc shows the exit. */
-const EXIT_EVENT_DELAY_MS = 50;
+/** The exit event arrives after /proc shows the exit, all the later from a busy spawner. */
+const EXIT_EVENT_DELAY_MS = 500;
+
+/** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */
+const launches = new WeakMap<InstanceState, Promise<unknown>>();
 
 /** Cached, because every monitor reads the record. */
 const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
@@ -114,13 +126,17 @@ function signsOf({ token, mark }: DaemonRecord | Intention): ServiceTags {
 
 /** The daemon that was started and not stopped. If only the intent was recorded, all processes are searched. */
 async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
+  while (launches.has(state)) await launches.get(state);
   const written = readRecord(state);
   if (written === undefined) return undefined;
   if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
   const { bootId: boot, ...members } = written;
   const identity = boot === bootId() ? await findService(signsOf(written)) : undefined;
+  // Another call has changed the record during the search.
+  if (readRecord(state) !== written) return await knownDaemon(state);
   // It never started, or has exited without descendants.
   if (identity === undefined) {
+    freeMark(written.mark);
     state.remove(RECORD_KEY);
     return undefined;
   }
@@ -139,11 +155,18 @@ async function withMark(state: InstanceState, known: DaemonRecord): Promise<Daem
   return marked;
 }
 
+function exitStatusOf({ exited }: Pick<Child, "exited">): Promise<ExitStatus | undefined> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(undefined), EXIT_EVENT_DELAY_MS);
+    void exited.then(resolve).then(() => clearTimeout(timer));
+  });
+}
+
 async function formatExit(record: DaemonRecord, exits: Exits, instance: string, redact: Redact): Promise<string> {
-  const ending = exits.get(instance);
-  const unseen = "with an unknown exit status";
-  const how =
-    ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(EXIT_EVENT_DELAY_MS, unseen)]) : unseen;
+  const child = exits.get(instance);
+  const status = child?.pid === record.identity.pid ? await exitStatusOf(child) : undefined;
+  const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
+  const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;
   const output = lastOutput(record.logFile, redact);
   return `${record.program} (pid ${record.identity.pid}) ended ${how}${output === "" ? "" : `; its last output: ${output}`}`;
 }
@@ -163,19 +186,19 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
 
 const oneAtATime = concurrencyLimit(1);
 
-/** A spawn blocks this thread for milliseconds, so other work gets a turn between two. */
+/** A launch creates files in this thread, so other work gets a turn between two. */
 function yieldToEventLoop(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
 
 /** Records the intent, spawns, then records the identity, so that the daemon never runs unrecorded. */
-function launch(
+async function launch(
   program: string,
   args: readonly string[],
   options: DaemonOptions,
   deps: DaemonDeps,
-  instance: string,
-): { child: ChildProcess; identity: ProcessIdentity | undefined } {
+  { instance, lifetime: { signal }, forResource }: StartCall,
+): Promise<{ child: Child; identity: ProcessIdentity }> {
   const boot = bootId();
   if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
   const token = randomUUID();
@@ -192,30 +215,21 @@ function launch(
   const members = { token, ...given({ mark }), program, logFile, output: output.file };
   try {
     state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
-    const child = startMarked(mark, () =>
-      startAs("service", () =>
-        spawn(started.file, [...started.args], {
-          cwd: directory,
-          env: started.env,
-          detached: true,
-          stdio: ["ignore", output.descriptor, output.descriptor],
-        }),
-      ),
-    );
-    // Until the next event loop turn, even a program that has exited is still there as a zombie.
-    const facts = child.pid === undefined ? undefined : processFacts(child.pid);
-    if (facts === undefined) {
-      state.remove(RECORD_KEY);
-      return { child, identity: undefined };
-    }
-    const identity = { pid: facts.pid, startTicks: facts.startTicks, bootId: boot };
+    const request = { role: "service", ...started, directory, mark, output: output.descriptor } as const;
+    const child = await startChild(program, request, { signal, forResource }).catch((error: unknown) => {
+      // If the process may exist, the intent stays, and the next call searches for it.
+      const mayRun = signal.aborted || (error instanceof Error && error.cause instanceof SpawnerLostError);
+      if (!mayRun) state.remove(RECORD_KEY);
+      throw error;
+    });
+    const identity = { pid: child.pid, startTicks: child.startTicks, bootId: boot };
     try {
       state.set(RECORD_KEY, JSON.stringify({ identity, ...members }));
     } catch (error) {
-      process.kill(-identity.pid, "SIGKILL");
+      child.signalGroup("SIGKILL");
       throw error;
     }
-    registerService(child, identity.pid, token);
+    registerService(child.pid, token, child.exited);
     return { child, identity };
   } finally {
     if (readRecord(state)?.mark !== mark) freeMark(mark);
@@ -282,12 +296,6 @@ function signalLeader(signal: string, { identity, ended }: DaemonState): void {
   );
 }
 
-function waitForExit(child: ChildProcess): Promise<string> {
-  return new Promise((resolve) => {
-    child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
-  });
-}
-
 export function openDaemons(deps: DaemonDeps): Daemons {
   const { states, outputFolder } = deps;
   const exits: Exits = new Map();
@@ -303,12 +311,13 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   if (isMainThread) for (const instance of states.instances()) guardOutput(instance);
 
   const start = async (
-    instance: string,
     program: string,
     args: readonly string[],
     options: DaemonOptions,
-    { lifetime, redact }: { readonly lifetime: Lifetime; readonly redact: Redact },
+    call: StartCall,
   ): Promise<ProcessIdentity> => {
+    const { instance, lifetime, redact } = call;
+    const state = states.of(instance);
     const before = await adopt(instance, deps, exits, redact);
     lifetime.throwIfOver();
     if (before.identity !== undefined) return before.identity;
@@ -318,20 +327,18 @@ export function openDaemons(deps: DaemonDeps): Daemons {
         `${before.ended}; it left pids ${before.leftBehind.join(", ")} behind: a stop is needed before the next start.`,
       );
     }
-    await yieldToEventLoop();
+    if (call.forResource !== undefined) await yieldToEventLoop();
     lifetime.throwIfOver();
-    const { child, identity } = launch(program, args, options, deps, instance);
-    if (identity === undefined) {
-      throw await new Promise((resolve) => {
-        child.once("error", (error) =>
-          resolve(startError(program, options.directory ?? "/", error, options.env?.["PATH"])),
-        );
-      });
-    }
-    exits.set(instance, { pid: identity.pid, how: waitForExit(child) });
-    guardOutput(instance);
-    child.unref();
-    return identity;
+    if (launches.has(state)) return await start(program, args, options, call);
+    const launched = launch(program, args, options, deps, call)
+      .then(({ child, identity }) => {
+        exits.set(instance, child);
+        guardOutput(instance);
+        return identity;
+      })
+      .finally(() => launches.delete(state));
+    launches.set(state, Promise.allSettled([launched]));
+    return await launched;
   };
 
   const stop = async (instance: string, options: DaemonStop, signal: AbortSignal): Promise<void> => {
@@ -345,8 +352,9 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   };
 
   return {
-    of: (instance, lifetime, redact = (text) => text) => ({
-      start: (program, args = [], options = {}) => start(instance, program, args, options, { lifetime, redact }),
+    of: (instance, lifetime, redact = (text) => text, forResource = undefined) => ({
+      start: (program, args = [], options = {}) =>
+        start(program, args, options, { instance, lifetime, redact, forResource }),
       adopt: () => adopt(instance, deps, exits, redact),
       signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
       stop: (options = {}) => stop(instance, options, lifetime.signal),

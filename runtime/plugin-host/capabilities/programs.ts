@@ -1,22 +1,14 @@
 // `ctx.spawn` and `ctx.shell`: start child processes with streamed input and output, after a permission check.
 
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { once } from "node:events";
+import assert from "node:assert/strict";
 import { constants } from "node:os";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
-import {
-  AgentError,
-  type ExitStatus,
-  type ProgramOptions,
-  type Shell,
-  type Spawn,
-  type Subprocess,
-} from "../../../sdk/mod.ts";
+import { AgentError, type ProgramOptions, type Shell, type Spawn, type Subprocess } from "../../../sdk/mod.ts";
+import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { visibleStats } from "../../os/programs/find-program.ts";
-import { afterOutput, KILL_GRACE_MS, signalGroup, startError } from "../../os/programs/run.ts";
+import { lostError, startChild, terminateGroup } from "../../os/programs/run.ts";
 import { startAsUser } from "../../os/programs/user.ts";
-import { startAs } from "../../os/scheduling-priority.ts";
 import type { CallScope } from "./call-scope.ts";
 import { checkPath } from "./files/paths.ts";
 import type { PathGrants } from "./grants.ts";
@@ -31,6 +23,8 @@ export interface ProgramDeps {
   readonly params: Readonly<Record<string, unknown>>;
   readonly grants: PathGrants;
   readonly childEnvironment: Readonly<Record<string, string>>;
+  /** The resource, if the plugin is a resource agent. */
+  readonly forResource?: string | undefined;
 }
 
 export async function checkProgramOptions({ params, grants }: ProgramDeps, options: ProgramOptions): Promise<void> {
@@ -40,58 +34,46 @@ export async function checkProgramOptions({ params, grants }: ProgramDeps, optio
 }
 
 /** SIGTERM, and then SIGKILL, also for members of the group that outlive its leader. */
-function terminate(child: ChildProcessWithoutNullStreams): void {
-  const { pid } = child;
-  if (pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  signalGroup(child, "SIGTERM");
-  const timer = setTimeout(() => signalGroup(child, "SIGKILL"), KILL_GRACE_MS);
-  child.once("exit", () => {
-    clearTimeout(timer);
-    try {
-      process.kill(-pid, "SIGKILL");
-    } catch {
-      // The group is already empty.
-    }
-  });
+function terminate(child: Child): void {
+  if (child.hasExited) return;
+  terminateGroup(child);
+  void child.exited.then(() => killGroup(child.pid, "SIGKILL"));
 }
 
 function watch(
-  child: ChildProcessWithoutNullStreams,
+  child: Child,
   program: string,
   { stdout, stderr, release }: { stdout: StreamReader; stderr: StreamReader; release: () => void },
   scope: CallScope,
 ): Subprocess {
+  const { stdin } = child;
+  assert(stdin !== null && child.stdout !== null && child.stderr !== null);
   const toPipeError = (error: unknown): AgentError =>
     error instanceof AgentError
       ? error
       : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
   const attached = [stdout.attach(child.stdout, toPipeError), stderr.attach(child.stderr, toPipeError)];
-  child.stdin.on("error", () => undefined);
-  child.once("exit", () => {
+  void child.exited.then(() => {
     for (const reader of [stdout, stderr]) reader.readAhead(REST_OF_OUTPUT_BYTES);
   });
-  afterOutput(child, () => {
+  void child.finished.then((status) => {
     for (const detach of attached) detach();
-    for (const reader of [stdout, stderr]) reader.finish();
+    for (const reader of [stdout, stderr]) reader.finish(status === undefined ? lostError(program) : undefined);
     release();
   });
-  const exited = new Promise<ExitStatus>((resolve) => {
-    child.once("exit", (code, signal) => resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal }));
-  });
   return {
-    pid: child.pid ?? 0,
+    pid: child.pid,
     stdin: {
       write: (bytes) =>
-        writeTo(child.stdin, bytes, `The input of ${program}`).catch((error: unknown) =>
-          Promise.reject(toPipeError(error)),
-        ),
-      end: () => endStream(child.stdin),
+        writeTo(stdin, bytes, `The input of ${program}`).catch((error: unknown) => Promise.reject(toPipeError(error))),
+      end: () => endStream(stdin),
     },
     stdout: { read: stdout.read },
     stderr: { read: stderr.read },
     async wait() {
-      const status = await exited;
+      const status = await child.exited;
       scope.lifetime.throwIfOver();
+      if (status === undefined) throw lostError(program);
       return status;
     },
     async kill(signal = "SIGTERM") {
@@ -99,7 +81,7 @@ function watch(
         throw new AgentError("arguments", `${signal} is not the name of a signal, such as SIGTERM.`, {
           systemCode: "EINVAL",
         });
-      signalGroup(child, signal);
+      child.signalGroup(signal);
     },
   };
 }
@@ -117,25 +99,26 @@ async function start(
     environmentFor(parts.childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];
-  let child: ChildProcessWithoutNullStreams | undefined;
-  const release = scope.add("run", (reason) => {
+  let child: Child | undefined;
+  const close = (reason: unknown): void => {
     for (const reader of [stdout, stderr]) reader.abort(reason);
     if (child === undefined) return;
     terminate(child);
-    child.stdin.destroy();
-  });
+    child.stdin?.destroy();
+  };
+  const release = scope.add("run", close);
+  const { lifetime } = scope;
   try {
-    const spawned = startAs("program", () =>
-      spawn(started.file, [...started.args], { cwd: directory, env: started.env, detached: true }),
-    );
-    // Without a pid it emits its error instead.
-    if (spawned.pid === undefined) await once(spawned, "spawn");
-    child = spawned;
-    return watch(child, program, { stdout, stderr, release }, scope);
+    const context = { signal: lifetime.signal, forResource: parts.forResource };
+    child = await startChild(program, { role: "program", ...started, directory, hasInput: true }, context);
   } catch (error) {
     release();
-    throw startError(program, directory, error, started.env["PATH"]);
+    throw error;
   }
+  const subprocess = watch(child, program, { stdout, stderr, release }, scope);
+  if (lifetime.isOver) close(lifetime.reason);
+  lifetime.throwIfOver();
+  return subprocess;
 }
 
 export function grantedPrograms(

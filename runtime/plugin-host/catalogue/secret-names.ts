@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
-import { BLOT, isSecretName } from "../../model/secrets.ts";
+import { BLOT, isSecretName, isShared, parameterNames } from "../../model/secrets.ts";
 import { pacer } from "../../os/concurrency.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";
@@ -57,16 +57,6 @@ async function secretsOf(user: Element, sources: AgentSources): Promise<readonly
 function secretsIn(manifest: Manifest | string): readonly string[] | undefined {
   if (typeof manifest === "string") return undefined;
   return describeParameters(manifest.parameters).flatMap(({ name, type }) => (type === "secret" ? [name] : []));
-}
-
-/** Whether parameters of the same agent can be defined elsewhere. */
-function isShared({ name, attributes, children }: Element): boolean {
-  return name === "template" || attributes["id-ref"] !== undefined || children.some(isShared);
-}
-
-function parameterNames({ name, children }: Element): string[] {
-  if (name === "instance_attributes") return children.map(({ attributes }) => attributes["name"] ?? "");
-  return children.flatMap(parameterNames);
 }
 
 /** The node's arbiter setting, redacted. */

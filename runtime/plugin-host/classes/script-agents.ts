@@ -168,7 +168,7 @@ export class ScriptAgents {
     const { given: parameters, secrets } = resolveSecrets(as.parameters, mustWork ? undefined : resource.id);
     const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
     const { childEnvironment } = this.#deps;
-    const deps = { signal, childEnvironment, isAgent: true };
+    const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id };
     const command = await kind.command(
       wanted,
       (program, args) => runCommand(program, args, { allowFailure: true }, deps),

@@ -11,7 +11,10 @@ export const REASON = { nodeDown: 3, nodeUp: 4 } as const;
 
 export type Handle = bigint;
 
-/** A blocking function. `async` runs it in libuv's thread pool. */
+/**
+ * A blocking function. `async` runs it in libuv's thread pool.
+ * koffi does not keep the arguments alive: the caller must hold every array until the callback, or the library writes to freed memory.
+ */
 export interface BlockingCall<Arguments extends unknown[]> {
   async(...values: [...Arguments, (error: unknown, result: number) => void]): void;
 }
@@ -53,7 +56,7 @@ export interface Libraries {
   readonly map: {
     readonly open: BlockingCall<[BigUint64Array]>;
     readonly iterate: BlockingCall<[Handle, string, BigUint64Array]>;
-    readonly next: BlockingCall<[Handle, Handle, Uint8Array, BigUint64Array, Int32Array]>;
+    readonly next: BlockingCall<[Handle, Handle, Uint8Array, null, null]>;
     readonly get: BlockingCall<[Handle, string, Uint8Array, BigUint64Array, Int32Array]>;
     readonly close: BlockingCall<[Handle]>;
   };

@@ -38,7 +38,7 @@ async function keysOf(map: Libraries["map"], connection: Handle): Promise<string
   const keys: string[] = [];
   const name = new Uint8Array(KEY_BYTES);
   const next = (done: (error: unknown, result: number) => void): void =>
-    map.next.async(connection, iterator[0] ?? 0n, name, new BigUint64Array(1), new Int32Array(1), done);
+    map.next.async(connection, iterator[0] ?? 0n, name, null, null, done);
   while (keys.length < MAX_KEYS && (await callDaemon("cmap_iter_next", next, [NO_SECTIONS])) !== NO_SECTIONS)
     keys.push(textOf(name));
   return keys;

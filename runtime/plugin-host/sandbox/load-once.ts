@@ -9,6 +9,8 @@ import { GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 
 const MEMORY_LIMIT_MIB = 256;
+/** CPU time. Unlike a plugin, the module does all its work while it loads: seconds for the largest cluster. */
+const LOAD_LIMIT_MS = 10_000;
 /** Attempts while the machine is too busy to start it. */
 const MAXIMUM_LATE_STARTS = 5;
 
@@ -52,7 +54,7 @@ async function load(
   });
   const watch = watchGuest(session, MEMORY_LIMIT_MIB, () => true);
   try {
-    const response = await session.load({ name, source, kinds: [kind], apis: [1] });
+    const response = await session.load({ name, source, kinds: [kind], apis: [1] }, LOAD_LIMIT_MS);
     const summary = isRecord(response) ? response["summary"] : undefined;
     return { spec: isRecord(summary) ? summary["spec"] : undefined, held: program.confinement };
   } finally {

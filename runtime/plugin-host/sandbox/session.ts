@@ -143,9 +143,9 @@ export class GuestSession {
   }
 
   /** Gives the guest its plugin, once. Rejects with GuestFailure (the plugin's fault) or GuestGone. */
-  async load(request: LoadRequest): Promise<unknown> {
+  async load(request: LoadRequest, loadLimitMs = LOAD_LIMIT_MS): Promise<unknown> {
     await this.#handshake;
-    const limitMs = LOAD_LIMIT_MS * this.#slowdown;
+    const limitMs = loadLimitMs * this.#slowdown;
     const stopLimit = this.#endAfter(limitMs, `did not finish loading within ${limitMs} ms`);
     try {
       return await this.#request("load", request).response;

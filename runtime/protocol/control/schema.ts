@@ -32,6 +32,7 @@ import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer
 import type { Immutable } from "../peer/type-equality.ts";
 import { alertTestResultSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
+import { linksSchema } from "./links.ts";
 import { MEMBER_METHODS } from "./members.ts";
 import {
   bundleBytes,
@@ -99,6 +100,14 @@ const placementSchema = Type.Object(
 
 const empty = Type.Object({}, closed);
 const hexadecimal = Type.String({ pattern: "^([0-9a-f]{2})*$", maxLength: 262_144 });
+
+const recordedEventSchema = Type.Object(
+  {
+    ...eventSchema.properties,
+    recordedBy: Type.Optional(Type.Array(Type.String(), { description: "The nodes in whose history it is." })),
+  },
+  closed,
+);
 
 export const API = {
   /** Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending operations. */
@@ -230,7 +239,7 @@ export const API = {
   /** Searches the event history of all members. `silent` lists those that did not respond. */
   events: {
     params: eventQuerySchema,
-    result: Type.Object({ events: Type.Array(eventSchema), silent: Type.Array(Type.String()) }, closed),
+    result: Type.Object({ events: Type.Array(recordedEventSchema), silent: Type.Array(Type.String()) }, closed),
   },
   /** Sends a test from this node to all recipients of an alert, or to one. */
   "alert-test": {
@@ -239,6 +248,8 @@ export const API = {
   },
   /** Has every member read every node's power state through every fence device. Never switches power. */
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
+  /** Asks every member when it last heard each other node on each link. */
+  links: { params: empty, result: linksSchema },
   /** Makes this connection read-only, so that later responses are redacted. Used for reports. */
   "look-only": { params: empty, result: Type.Object({ accepted: Type.Literal(true) }, closed) },
   /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
@@ -312,7 +323,7 @@ export const pushSchema = Type.Union([
   /** This many events were dropped, because the client reads too slowly. */
   Type.Object({ push: Type.Literal("dropped"), count }, closed),
 ]);
-export type Push = Static<typeof pushSchema>;
+export type Push = Immutable<Static<typeof pushSchema>>;
 
 /** Request ids start at 1. An error with this id concerns the connection, which then closes. */
 export const REFUSAL_ID = 0;

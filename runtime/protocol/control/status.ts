@@ -112,6 +112,8 @@ export const statusSchema = Type.Object(
         closed,
       ),
     ),
+    /** Absent in earlier releases, and if the backend detects failures itself. */
+    detectionTimeoutMs: Type.Optional(milliseconds),
     cib: elementSchema,
     transport: Type.Object(
       {

@@ -6,6 +6,8 @@ import type { Immutable } from "./type-equality.ts";
 
 /** For reading all nodes through all devices. Whatever is not read by then is reported as unread. */
 export const POWER_CHECK_TIMEOUT_MS = 40_000;
+/** The `problem` of a reading that was skipped. It says nothing about the device. */
+export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 /** Devices times nodes. */
 const MAX_READINGS = 65_536;
 

@@ -11,6 +11,7 @@ import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { findingSchema } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
+import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { eventSchema, requestOutcomeSchema } from "./services.ts";
@@ -86,6 +87,8 @@ const METHODS = {
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
+  /** Tells when each peer was last heard on each link. Needs feature level 5. */
+  links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
   /** Collects the node report: some megabytes from the disk or the journal. */
   account: { params: {}, result: { files: nodeReportSchema }, timeoutMs: 30_000, isDiagnostic: true },
 } satisfies Record<string, MethodSpec>;

@@ -195,6 +195,9 @@ export const eventSchema = Type.Object(
     severity: Type.Union([Type.Literal("info"), Type.Literal("warning"), Type.Literal("error")]),
     node: Type.Optional(Type.String()),
     resource: Type.Optional(Type.String()),
+    resources: Type.Optional(
+      Type.Array(Type.String(), { description: "Instead of `resource`, if it is about several." }),
+    ),
     durationMs: Type.Optional(Type.Number()),
   },
   closed,

@@ -18,7 +18,13 @@ import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
-import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";
+import {
+  type ControllerConfig,
+  type ControllerContext,
+  type ControllerEffect,
+  nodeName,
+  nodeNamed,
+} from "./effects.ts";
 import {
   cutOffBefore,
   formatRebootNeeded,
@@ -38,6 +44,7 @@ import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { activeResources } from "./status/history.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
+import { RecoveryLog } from "./status/recovery-log.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
@@ -72,6 +79,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
+  readonly #recovery = new RecoveryLog();
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -97,6 +105,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** On the coordinator: the CIB including uncommitted status. */
   get workingCib(): Element | undefined {
     return this.#writer?.working;
+  }
+
+  /** CIB changes must wait, or the plan that is being computed might never be current. */
+  get holdsChanges(): boolean {
+    return this.#planning.holdsChanges;
   }
 
   /** Many results are outstanding. */
@@ -201,7 +214,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const writer = this.#writer;
     const quorumState = this.#quorumState;
     if (writer === undefined || quorumState?.established !== true) return undefined;
-    return {
+    const context: ControllerContext = {
       config: this.#config,
       writer,
       nowMs: this.#nowMs,
@@ -215,7 +228,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         }),
       incarnationOf: (id) => this.#incarnationOf(id),
       replan: (reason) => this.#planning.atOnce(reason),
+      onResult: (result, isFault, before) => this.#recovery.result(result, isFault, before, context),
     };
+    return context;
   }
 
   #onReport(report: Report, context: ControllerContext): void {
@@ -249,6 +264,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
+    this.#recovery.standing(quorumState);
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;
@@ -277,6 +293,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#writer = undefined;
     this.#engine.clear();
     this.#planning.clear();
+    this.#recovery.clear();
     this.#fences.giveUpRequests();
   }
 
@@ -321,7 +338,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     this.#fences.ended(record, ok, incarnation);
     this.#withContext((context) => {
+      const before = context.writer.working;
       this.#fences.record(record, ok, context);
+      const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
+      if (target !== undefined && context.incarnationOf(target.id) === undefined)
+        this.#recovery.nodeLost(target, before, context);
       this.#engine.fenceEnded(record, ok, context);
       if (this.#engine.run === undefined) context.replan(`${record.target} was fenced`);
     });
@@ -381,6 +402,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       // Again after planning: a node that the plan releases must be recorded in the same change.
       recordKeptServices(context);
       recordKeptStates(context);
+      if (this.#planning.isIdle) this.#recovery.idle(context);
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastIncarnationOf(id));
     const request = this.#isActing()
@@ -411,9 +433,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const edits = skipsIncarnationCheck ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
       if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
+      const before = context.writer.working;
       context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
       if (became !== undefined) this.#reportNodeState(node.name, node.id, became, quorumState, context);
+      if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
+        this.#recovery.nodeLost(node, before, context);
     }
   }
 

@@ -9,7 +9,15 @@ import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/types.ts";
-import type { ClusterEvent, DisturbingPlan, Plan, PlanRequest, RequestOutcome, ServiceMessage } from "../messages.ts";
+import type {
+  ClusterEvent,
+  DisturbingPlan,
+  OperationResult,
+  Plan,
+  PlanRequest,
+  RequestOutcome,
+  ServiceMessage,
+} from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
@@ -67,6 +75,8 @@ export interface ControllerContext {
   /** Undefined unless the node is a member that may run resources. */
   incarnationOf(id: NodeId): Incarnation | undefined;
   replan(reason: string): void;
+  /** A result has been written. `before`: the CIB without it. */
+  onResult(result: OperationResult, isFault: boolean, before: Element): void;
 }
 
 /** Looks up a configured node by name or id. */

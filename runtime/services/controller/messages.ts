@@ -11,8 +11,8 @@ import { isProbe } from "./transition/operations.ts";
 const VERBS: Readonly<Record<string, string>> = {
   start: "starts",
   stop: "stops",
-  promote: "is promoted",
-  demote: "is demoted",
+  promote: "is being promoted",
+  demote: "is being demoted",
   migrate_to: "begins to move away",
   migrate_from: "moves in",
   "reload-agent": "reloads its parameters",

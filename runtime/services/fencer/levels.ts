@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
-import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
+import { canFence, deviceOn, type FenceAction, type FenceDevice, readStoppedDevices, serves } from "./devices.ts";
 import { type Fence, levelsFor } from "./fence.ts";
 import { unfencingTasks } from "./storage-fencing.ts";
 import type { DeviceTrust } from "./trust.ts";
@@ -38,8 +38,14 @@ export function usableLevels(
     level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
   const levels = all.filter((level) => whyUnusable(level) === undefined);
   const problem = all.map(whyUnusable).find((text) => text !== undefined);
-  const none = `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`;
-  return { levels, refusal: problem ?? none };
+  return { levels, refusal: levels.length > 0 ? "" : (problem ?? missingDevice(cib, target, moment)) };
+}
+
+function missingDevice(cib: Element | undefined, target: string, moment: Moment | undefined): string {
+  const stopped = cib && readStoppedDevices(cib, moment).find((device) => serves(device, target))?.id;
+  return stopped === undefined
+    ? `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`
+    : `its fence device ${stopped} is stopped, and no other can be used; start it with "systole resource start ${stopped}"`;
 }
 
 function withPower(level: readonly Task[]): readonly Task[] {

@@ -46,7 +46,7 @@ function makeCluster(cib: Element, options: ScheduleOptions): RecordedCluster {
   const moments: number[] = [];
   const changesAt = (at: number): void => void moments.push(at);
   const configured = readProperties(configuration, { nowEpochSeconds: now, zoneMinutes, resolve, changesAt });
-  const properties = withQuorumHistory(configured, cib);
+  const properties = withQuorumHistory(options.skipProbes ? { ...configured, startupProbes: false } : configured, cib);
   const resources = childNamed(configuration, "resources");
   const assignment: AssignmentLine[] = [];
   const resourceDefaults = childNamed(configuration, "rsc_defaults");

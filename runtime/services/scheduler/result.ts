@@ -19,6 +19,8 @@ export interface ScheduleOptions {
   readonly explain?: boolean;
   /** The number of resources on each node that the CIB omits. They count in the tie-break between equal nodes. */
   readonly elsewhere?: Readonly<Record<string, number>>;
+  /** Plan no probes: a resource is taken to be stopped where it has no history. */
+  readonly skipProbes?: boolean;
   /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
 }
@@ -148,6 +150,8 @@ export interface InstanceExplanation {
   readonly node?: string;
   readonly role: string;
   readonly activeOn: readonly string[];
+  /** It has failed, and the cluster does not recover it: it is blocked or not managed. */
+  readonly leftFailed?: true;
   /** For a clone or bundle: the limit of instances on one node. */
   readonly room?: { readonly of: string; readonly most: number };
   /** Why it has this node, or none. Never empty. */

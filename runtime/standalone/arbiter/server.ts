@@ -4,17 +4,11 @@
 //   PUT /registers/NAME   with If-Match: "TAG" or If-None-Match: *   204 with ETag, 412; without either 428
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from "node:http";
-import { createServer as createTlsServer } from "node:https";
-import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
-import { ArbiterConnections } from "./connections.ts";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { errorText, SystoleError } from "../../os/errors.ts";
+import { openHttpServer, type TlsIdentity } from "../../os/http/server.ts";
 import { type Condition, isRegisterName, MAX_REGISTER_BYTES, type RegisterStore } from "./register-store.ts";
 
-/** A client that has not sent its request by then is disconnected. */
-const REQUEST_TIMEOUT_MS = 10_000;
-/** How often Node checks that timeout; its default is 30 s. */
-const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
-const MAX_CONNECTIONS = 256;
 const PATH = /^\/registers\/([^/?#]+)$/;
 const STRONG_TAG = /^"([^"]{1,1000})"$/;
 
@@ -23,8 +17,8 @@ export interface ArbiterServerOptions {
   readonly port: number;
   readonly store: RegisterStore;
   readonly token: string;
-  /** Certificate and key in PEM; plain HTTP without. */
-  readonly tls?: { readonly cert: string; readonly key: string };
+  /** Plain HTTP without. */
+  readonly tls?: TlsIdentity;
   readonly log: (text: string) => void;
   /** The disk has failed. Its contents are unknown, so the server must stop responding. */
   readonly onBroken: (error: unknown) => void;
@@ -50,70 +44,14 @@ class HttpError extends Error {
 
 /** @throws SystoleError `config-invalid`, `port-used`, `port-permission`, `address-missing`, `socket-failed`. */
 export async function openArbiterServer(options: ArbiterServerOptions): Promise<ArbiterServer> {
-  const connections = new ArbiterConnections(MAX_CONNECTIONS);
-  const listener: RequestListener = (request, response) => {
-    handleRequest(options, request, response, () => connections.markAuthenticated(request.socket)).catch(
-      (error: unknown) => fail(options, response, error),
+  const { address, port, tls } = options;
+  const server = await openHttpServer({ name: "the arbiter", address, port, tls }, (request, response) => {
+    const onAuthenticated = (): void => server.markAuthenticated(request.socket);
+    handleRequest(options, request, response, onAuthenticated).catch((error: unknown) =>
+      fail(options, response, error),
     );
-  };
-  const server = makeServer(options.tls, listener);
-  server.on("connection", (socket) => {
-    const { remoteAddress, remotePort } = socket;
-    const peer = { remoteAddress, remotePort };
-    connections.add(peer, () => socket.destroy());
-    socket.once("close", () => connections.remove(peer));
   });
-  await listening(server, options);
-  const at = server.address();
-  return {
-    port: typeof at === "object" && at !== null ? at.port : options.port,
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve());
-        server.closeAllConnections();
-      }),
-  };
-}
-
-function makeServer(tls: ArbiterServerOptions["tls"], listener: RequestListener): Server {
-  const timeouts = {
-    requestTimeout: REQUEST_TIMEOUT_MS,
-    headersTimeout: REQUEST_TIMEOUT_MS,
-    connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
-  };
-  if (tls === undefined) return createServer(timeouts, listener);
-  try {
-    const { cert, key } = tls;
-    return createTlsServer({ cert, key, ...timeouts, handshakeTimeout: REQUEST_TIMEOUT_MS }, listener);
-  } catch (error) {
-    const text = `The certificate or key is invalid, so the arbiter does not start (${errorText(error)}). Give a matching pair in PEM format.`;
-    throw new SystoleError("config-invalid", text);
-  }
-}
-
-function listening(server: Server, { address, port }: ArbiterServerOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", (error) => reject(listenError(error, address, port)));
-    server.listen(port, address, () => resolve());
-  });
-}
-
-function listenError(error: unknown, address: string, port: number): SystoleError {
-  const at = `${address} port ${port}`;
-  const code = systemCode(error);
-  if (code === "EADDRINUSE")
-    return new SystoleError("port-used", `${at} is in use, so the arbiter does not start. Choose another port.`);
-  if (code === "EACCES")
-    return new SystoleError(
-      "port-permission",
-      `${at} needs more permissions than this user has. Use a port above 1023.`,
-    );
-  if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND")
-    return new SystoleError(
-      "address-missing",
-      `This machine has no address ${address}, so the arbiter does not start.`,
-    );
-  return new SystoleError("socket-failed", `The arbiter cannot listen on ${at} (${errorText(error)}).`);
+  return server;
 }
 
 async function handleRequest(

@@ -9,8 +9,8 @@ import { CALL_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
 import { armWatchdog, disarmWatchdog, feedWatchdog, threadClock } from "./watchdog.ts";
 
-/** Blocking the event loop for this long stalls all instances in the plugin's process. */
-const BLOCKED_MS = 200;
+/** A node restarts a sandbox that is blocked for this long. A lower limit would count the compiler's work on a slow machine against the plugin. */
+const BLOCKED_MS = 1_000;
 /** Idle turns of the event loop, then pauses in real time, after which a call counts as hung. */
 const QUIET_TURNS = 20;
 const PAUSE_MS = 5;

@@ -2,19 +2,11 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { connect, createServer, type Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
 import { Statistics } from "../../../runtime/node/statistics.ts";
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const address = probe.address();
-  assert.ok(typeof address === "object" && address !== null);
-  await once(probe.close(), "close");
-  return address.port;
-}
+import { freePort } from "../../free-port.ts";
 
 test("a request is served while idle connections exceed the connection limit", async (t) => {
   const port = await freePort();

@@ -55,6 +55,7 @@ const handlers: ApiHandlers = {
   why: () => ({ placements: [] }),
   events: () => ({ events: [], silent: [] }),
   checkup: () => ({ nodes: [] }),
+  links: () => ({ transport: "udp", nodes: [] }),
   "alert-test": () => ({ sent: [] }),
   accounts: () => ({ nodes: [] }),
   fencing: () => ({ nodes: [], readers: [], silent: [] }),

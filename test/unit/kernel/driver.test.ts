@@ -113,6 +113,23 @@ test("an input that is given while effects are performed comes after them", () =
   assert.deepEqual(order, ["11", "12", "21", "22"]);
 });
 
+test("after a slice of work, further inputs wait for the next turn, also those that arrive one by one", () => {
+  const performed: number[] = [];
+  const { driver, timers } = drive(new Echo(), {
+    sliceMs: 15,
+    perform: ({ value }) => {
+      performed.push(value);
+      timers.atMs += 10;
+    },
+  });
+  for (const value of [1, 2, 3, 4, 5]) driver.input(number(value));
+  assert.deepEqual(performed, [1, 2]);
+  timers.runSoon();
+  assert.deepEqual(performed, [1, 2, 3, 4]);
+  timers.runSoon();
+  assert.deepEqual(performed, [1, 2, 3, 4, 5]);
+});
+
 test("a deadline is kept without any input, and one timer is enough", () => {
   const { driver, timers, effects } = drive(new Echo(10));
   driver.wake();

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
+import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
 import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts";
 
@@ -82,4 +83,13 @@ test("shells and interpreters with free arguments can run anything", () => {
     anything,
   );
   assert.deepEqual([canRunAnything("shell", "true"), canRunAnything("read", "*")], [true, false]);
+});
+
+test("a permission for the network grants a URL only if its parameters are set", () => {
+  const net = ["{url}", "https://{hosts}/api/*", "{address}:161/udp"];
+  assert.equal(grantsUrl({}, {}), false);
+  assert.equal(grantsUrl({ net }, { address: "192.0.2.1", hosts: [] }), false);
+  assert.equal(grantsUrl({ net }, { url: "http://192.0.2.1:8080/ready" }), true);
+  assert.equal(grantsUrl({ net }, { hosts: ["2001:db8::1"] }), true);
+  assert.equal(grantsUrl({ net: ["{server}/*"] }, { server: "https://pdu.example" }), true);
 });

@@ -73,6 +73,9 @@ export class Cluster {
   nowMs = 0;
   /** Of all members in the views from now on. */
   featureLevel = 2;
+  /** From now on, plans are computed in the background and take this long. */
+  planMs: number | undefined;
+  synchronousPlans = 0;
   readonly nodes: FakeNode[];
   readonly lines: Line[] = [];
   readonly events: ClusterEvent[] = [];
@@ -144,7 +147,11 @@ export class Cluster {
         incarnation: node.incarnation,
         nodes,
         kernel: { quorum: () => quorum, hash: sha256, validateConfiguration: () => [] },
-        schedule,
+        schedule: (cib, options) => {
+          this.synchronousPlans += 1;
+          return schedule(cib, options);
+        },
+        plansInBackground: () => this.planMs !== undefined,
         md5Hex,
         random: () => 0.5,
         detectionTimeoutMs: 1_000,
@@ -307,6 +314,11 @@ export class Cluster {
           this.input(node.id, { type: "persisted", id: effect.id });
         });
         break;
+      case "plan": {
+        const plan = schedule(effect.cib, { nowEpochSeconds: effect.nowEpochSeconds, md5Hex });
+        back(this.planMs ?? 0, { type: "planned", id: effect.id, plan });
+        break;
+      }
       case "plugin-call":
         this.#callPlugin(node, effect, back);
         break;

@@ -106,6 +106,27 @@ test("a client's change is answered, even if its id looks like one of the node's
   assert.equal(cluster.answers.get(id)?.outcome, "done");
 });
 
+for (const writer of [1, 3])
+  test(`constant changes from n${writer} neither starve a slow plan nor force it into the main thread, and none is lost`, () => {
+    const cluster = running();
+    const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "web" }];
+    const ids = Array.from({ length: 100 }, (_, at) => `change-${at}`);
+    cluster.planMs = 500;
+    cluster.synchronousPlans = 0;
+    cluster.kill(2);
+    cluster.view([1, 3]);
+    for (const id of ids) {
+      const edits = [{ edit: "set", path, attributes: { description: id } }] as const;
+      cluster.input(writer, { type: "change", request: { id, edits, who: "me", why: "" } });
+      cluster.run(50);
+    }
+    assert.equal(cluster.where("web").length, 1);
+    assert.equal(cluster.synchronousPlans, 0);
+    cluster.run(SETTLE_MS);
+    assert.deepEqual(new Set(ids.map((id) => cluster.answers.get(id)?.outcome)), new Set(["done"]));
+    assert.match(cluster.xml(1), /description="change-99"/);
+  });
+
 test("failover: the start elsewhere is called one message after the power was read as off", () => {
   const cluster = running();
   cluster.kill(2);

@@ -1,4 +1,4 @@
-// Tests that clone instances are notified before a promotion and once after it, whatever is set meanwhile.
+// Tests that clone instances get the notifications of a promotion and of a fence, whenever the plan is replaced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,3 +37,53 @@ for (const scoresAtMs of [[], [0], [50, 400], [495, 500, 505]]) {
     assert.deepEqual(notificationsOf(scoresAtMs), EACH_ONCE);
   });
 }
+
+const POWER = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="p"><nvpair id="p1" name="pcmk_host_list" value="n1,n2,n3"/></instance_attributes></primitive>`;
+const FENCED_AND_REPLACED = ["demote", "stop", "promote"].flatMap((name) => [`pre-${name}`, `post-${name}`]);
+
+/** The notifications that n3 gets after `fault` has hit n2, which was promoted. A repeated pre-notification counts once. */
+function notifiedAfter(fault: (cluster: Cluster) => void): string[] {
+  const cluster = new Cluster(3, `<crm_config/><nodes/><resources>${POWER}${CLONE}</resources><constraints/>`);
+  cluster.start(1, 2, 3);
+  cluster.view([1, 2, 3]);
+  cluster.run(3000);
+  for (const [at, value] of ["5", "9", "1"].entries())
+    cluster.input(at + 1, { type: "attribute", name: "master-db", value });
+  cluster.run(3000);
+  assert.equal(cluster.node(2).services.get("db"), "promoted");
+  const notified: string[] = [];
+  cluster.onAgentCall = (node, { verb, meta }) => {
+    const name = `${meta["notify_type"]}-${meta["notify_operation"]}`;
+    const isRepeated = name.startsWith("pre-") && notified.at(-1) === name;
+    if (verb === "notify" && node === "n3" && !isRepeated) notified.push(name);
+    return undefined;
+  };
+  fault(cluster);
+  cluster.run(3000);
+  assert.equal(cluster.node(1).services.get("db"), "promoted");
+  return notified;
+}
+
+test("the fence of a promoted instance that still runs is announced, whenever the new view comes", () => {
+  // From before the end of the fence until after the promotion.
+  for (let viewAfterMs = 10; viewAfterMs <= 55; viewAfterMs += 3) {
+    const notified = notifiedAfter((cluster) => {
+      cluster.input(2, { type: "attribute", name: "terminate", value: "true" });
+      cluster.run(3000, () => !cluster.node(2).up);
+      cluster.after(viewAfterMs, () => cluster.view([1, 3]));
+    });
+    assert.deepEqual(notified, FENCED_AND_REPLACED, `the view comes after ${viewAfterMs} ms`);
+  }
+});
+
+test("an operator's confirmation is announced like the fence that has failed", () => {
+  const notified = notifiedAfter((cluster) => {
+    cluster.devices.set("power", "fails");
+    cluster.kill(2);
+    cluster.view([1, 3]);
+    cluster.run(10_000);
+    assert.equal(cluster.node(1).services.get("db"), "running");
+    cluster.input(1, { type: "request", request: { id: "r", request: "fence-confirm", node: "n2", who: "test" } });
+  });
+  assert.deepEqual(notified, FENCED_AND_REPLACED);
+});

@@ -133,9 +133,9 @@ test("an arbiter is named in the node's configuration, in the place of two_node 
 });
 
 test("a change with more resources than the cluster can hold is refused", () => {
-  const primitives = Array.from({ length: 10_001 }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
+  const primitives = Array.from({ length: 20_001 }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
   const resources = `<resources>${primitives.join("")}</resources>`;
   const next = parseXml(`<cib><configuration><crm_config/><nodes/>${resources}<constraints/></configuration></cib>`);
   const codes = createValidator(config().quorum)(next, cib()).map(({ code }) => code);
-  assert.deepEqual(codes, ["too-large"]);
+  assert.deepEqual(new Set(codes), new Set(["too-large"]));
 });

@@ -67,6 +67,17 @@ export class Planning {
     return pending && { number: this.#count + 1, actions: 0, confirmed: 0, reason: pending.reason, moves: [] };
   }
 
+  get holdsChanges(): boolean {
+    return this.#background.holdsChanges;
+  }
+
+  /** Nothing runs, and no plan is due. */
+  get isIdle(): boolean {
+    const { run, pendingOperations } = this.#deps.engine;
+    const isPlanning = this.#background.pending !== undefined || this.#throttle.reason !== undefined;
+    return run === undefined && pendingOperations.size === 0 && !isPlanning;
+  }
+
   deadlineMs(nowMs: number): number | undefined {
     const planAt = this.#throttle.reason === undefined ? undefined : (this.#againMs ?? this.#deps.startupUntilMs());
     return this.#background.deadlineMs ?? earliest(this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, planAt);

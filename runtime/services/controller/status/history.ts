@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { nodeState } from "../../attributes/edits.ts";
+import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../messages.ts";
 
 export function historyOf(cib: Element, nodeId: string, resource: string): Element | undefined {
@@ -33,6 +34,14 @@ export function isPromotedOn(cib: Element, nodeId: string, resource: string): bo
     else if (operation !== "monitor" || rc === "0" || rc === "7") promoted = false;
   }
   return promoted;
+}
+
+/** It is active, and its latest operation has not failed. */
+export function isHealthyOn(cib: Element, nodeId: string, resource: string): boolean {
+  const history = historyOf(cib, nodeId, resource);
+  if (history === undefined || !isActive(history)) return false;
+  const { "rc-code": rc, "op-status": status } = byCallId(history).at(-1)?.attributes ?? {};
+  return status === "0" && [OCF_OK, OCF_RUNNING_PROMOTED].includes(withoutDegradation(Number(rc)));
 }
 
 function byCallId(history: Element | undefined): readonly Element[] {

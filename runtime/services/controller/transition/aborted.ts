@@ -1,11 +1,16 @@
-// Completes the post-notifications of aborted transitions, and suppresses repeated pre-notifications.
+// Completes the notifications of aborted transitions, and suppresses repeated pre-notifications.
 //
 // A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the post-notification. As in Pacemaker, these
-// actions have priority INFINITY, and an aborted transition still performs them.
+// actions have priority INFINITY, and an aborted transition still performs them. Unlike in Pacemaker, it also completes the notifications of what a fence has
+// stopped or demoted.
 
+import type { Element } from "../../../kernel/cib/element.ts";
+import { nodeState } from "../../attributes/edits.ts";
 import { isNative } from "../../executor/ocf.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 import type { GraphAction } from "../../transition.ts";
+import { activeResources } from "../status/history.ts";
+import { isDown } from "../status/node-states.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
 
@@ -18,11 +23,16 @@ export function isNotifiedFailure({ operation, status }: OperationResult): boole
   return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
 }
 
+function isDownAndEmpty(cib: Element, nodeId: string): boolean {
+  const state = nodeState(cib, nodeId);
+  return state !== undefined && isDown(state) && activeResources(cib, nodeId).length === 0;
+}
+
 export class AbortedTransitions {
   readonly #runs = new Map<number, TransitionRun>();
 
-  add(run: TransitionRun): void {
-    run.abort();
+  add(run: TransitionRun, cib: Element): void {
+    run.abort((nodeId) => isDownAndEmpty(cib, nodeId));
     if (!run.isOver) this.#runs.set(run.number, run);
   }
 

@@ -59,7 +59,7 @@ export class TransitionEngine {
 
   /** Starts a new transition and aborts the previous one. */
   begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
-    if (this.run !== undefined) this.#aborted.add(this.run);
+    if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
     this.run = new TransitionRun(this.#retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
     this.#fences.clear();

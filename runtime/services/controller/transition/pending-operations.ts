@@ -8,7 +8,7 @@ import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";
 
 /** Concurrent operations per member when batch-limit is 0. */
-const OPERATIONS_PER_NODE = 32;
+export const OPERATIONS_PER_NODE = 32;
 
 /** A safety net: the node enforces each operation's own timeout. */
 const INHERITED_GRACE_MS = 3_600_000;

@@ -4,6 +4,7 @@
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
+import { fenceActionOf } from "../fencing/fence-order.ts";
 import { isProbe } from "./operations.ts";
 import { ReadySteps } from "./ready-steps.ts";
 
@@ -27,6 +28,19 @@ class Step {
 }
 
 const COMPLETIONS: ReadonlySet<string> = new Set(["running", "stopped", "promoted", "demoted"]);
+
+function isFence({ kind, operation }: GraphAction): boolean {
+  return kind === "cluster" && operation === "stonith";
+}
+
+/** For an action that waits for a fence. */
+function isImpliedByFence({ kind, operation }: GraphAction): boolean {
+  return kind === "pseudo" && (operation === "stop" || operation === "demote");
+}
+
+function changesNothing({ kind, operation }: GraphAction): boolean {
+  return kind === "pseudo" || operation === "notify";
+}
 
 function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
   const list = lists.get(key);
@@ -135,7 +149,7 @@ export class TransitionRun {
   }
 
   get fenceTargets(): readonly string[] {
-    const fences = [...this.#readyOfCluster].filter(({ synapse }) => synapse.action.operation === "stonith");
+    const fences = [...this.#readyOfCluster].filter(({ synapse }) => isFence(synapse.action));
     return fences.map(({ synapse }) => synapse.action.node ?? "");
   }
 
@@ -170,12 +184,16 @@ export class TransitionRun {
     }
   }
 
-  /** Aborts the transition. Running actions finish and post-notifications are still sent; nothing else starts. */
-  abort(): void {
+  /**
+   * Aborts the transition. Running operations finish, and what has happened is still announced; nothing else starts. The fence of a node that `isOff` counts as
+   * done, whoever has done it. The next plan takes over the other fences.
+   */
+  abort(isOff: (nodeId: string) => boolean): void {
+    const implied = this.#leadingToImplied(this.#settleFences(isOff));
     for (const step of this.#steps.values()) {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;
-      const isOwed = priority >= INFINITY && (action.kind === "pseudo" || action.operation === "notify");
+      const isOwed = (priority >= INFINITY || implied.has(step)) && changesNothing(action);
       // The post-notifications of a cloned group wait for the pseudo-actions that complete its instances, which have no priority.
       const isCompletion = action.kind === "pseudo" && COMPLETIONS.has(action.operation);
       if (!isOwed && !isCompletion && this.#leave(step)) step.state = "failed";
@@ -183,6 +201,30 @@ export class TransitionRun {
     this.#isAborted = true;
     for (const step of this.#unnotified.splice(0)) this.#complete(step);
     this.#settlePseudo();
+  }
+
+  /** Returns the fences that have taken their node down. */
+  #settleFences(isOff: (nodeId: string) => boolean): Step[] {
+    const fences = [...this.#steps.values()].filter(({ synapse }) => isFence(synapse.action));
+    const downing = fences.filter(({ synapse }) => fenceActionOf(synapse.action) !== "on");
+    for (const { id, synapse } of downing) if (isOff(synapse.action.nodeId ?? "")) this.confirm(id);
+    for (const { id } of fences) this.fail(id);
+    return downing.filter(({ state }) => state === "confirmed");
+  }
+
+  /** The stops and demotions that these fences imply, and what leads up to them. They have happened, so no later plan announces them. */
+  #leadingToImplied(fences: readonly Step[]): Set<Step> {
+    const dependents = fences.flatMap(({ id }) => this.#dependents.get(id) ?? []);
+    const found = new Set(dependents.filter(({ synapse }) => isImpliedByFence(synapse.action)));
+    // The iteration includes what it adds.
+    for (const { state, synapse } of found) {
+      if (state !== "waiting" || !changesNothing(synapse.action)) continue;
+      for (const id of synapse.inputs) {
+        const input = this.#steps.get(id);
+        if (input !== undefined) found.add(input);
+      }
+    }
+    return found;
   }
 
   #leave(step: Step): boolean {

@@ -22,6 +22,7 @@ export function writeResult(
   const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
   const failed = isFailure(result) && !ignored;
   const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
+  const before = writer.working;
   const history = historyEdits(writer.working, node, result, config.digest);
   const failure = failureEdits(writer.working, result, offsets, {
     ignored,
@@ -38,5 +39,6 @@ export function writeResult(
   const severity = isBad && !isProbed ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   if (text !== undefined) context.report({ kind: "operation", code, text, severity, ...about });
+  context.onResult(result, severity === "warning", before);
   return failed;
 }

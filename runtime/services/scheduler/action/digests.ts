@@ -32,9 +32,9 @@ function escapeAttribute(text: string): string {
     : text;
 }
 
-/** True if the current parameters may lack the secrets that the operation ran with. */
-export function isWithoutSecrets(cluster: Cluster, { element }: HistoryOperation): boolean {
-  return cluster.secretsRemoved || element.attributes["op-digest"] === BLOT;
+/** True if the operation ran with secrets that this CIB lacks. Its digest was redacted with them. */
+export function isRedacted({ element }: HistoryOperation): boolean {
+  return element.attributes["op-digest"] === BLOT;
 }
 
 /** The text whose MD5 is the digest of a set of parameters. */
@@ -171,7 +171,7 @@ class ConfiguredDigests implements OperationDigests {
   secure(): string | undefined {
     // Without a history this is for an unfencing record, which always has a secure digest.
     const history = this.#history;
-    if (history !== undefined && !isWithoutSecrets(this.#cluster, history)) return undefined;
+    if (history !== undefined && !this.#cluster.secretsRemoved && !isRedacted(history)) return undefined;
     return secureDigest(this.#cluster, this.#resource, this.parameters(), this.#node, history);
   }
 
@@ -250,9 +250,15 @@ export function compareDigests(
   const restart = recordedRestart === undefined ? undefined : digests.restart();
   if (restart !== undefined && restart !== recordedRestart) digests.verdict = "restart";
   else if (recorded === undefined) digests.verdict = "unknown";
-  else if (recorded === digests.all()) digests.verdict = "match";
+  else if (isUnchanged(history, digests)) digests.verdict = "match";
   else if (!(history.intervalMs === 0 && digests.verdict === "restart")) digests.verdict = "mismatch";
   return digests;
+}
+
+/** After redaction only the secure digest can show a change, and only if it was kept. */
+function isUnchanged(history: HistoryOperation, digests: OperationDigests): boolean {
+  const { "op-digest": all, "op-secure-digest": secure } = history.element.attributes;
+  return isRedacted(history) ? secure === undefined || secure === digests.secure() : all === digests.all();
 }
 
 /** Compares a fence device's parameters with those that a node was unfenced with. */
@@ -268,9 +274,14 @@ export function compareFencingDigest(
     summary !== undefined && digest !== undefined && summary.includes(`${resource.id}:${agent}:${digest}`);
   if (recorded === undefined) digests.verdict = "unknown";
   else if (matches(recorded, digests.all())) digests.verdict = "match";
+  else if (recorded === BLOT && hasRedactedValue(digests.parameters())) digests.verdict = "match";
   else if (matches(nodeAttribute(node, "#digests-secure", undefined, "current"), digests.secure())) {
     digests.verdict = "match";
     cluster.notices.push(`Only 'private' parameters to ${resource.id} for unfencing ${node.name} changed`);
   } else digests.verdict = "mismatch";
   return digests;
+}
+
+function hasRedactedValue(parameters: ReadonlyMap<string, string>): boolean {
+  return [...parameters.values()].some((value) => value.includes(BLOT));
 }

@@ -15,6 +15,7 @@ export interface Disturbance {
 /** Fencing causes that mean the node stopped responding. */
 const LOST: ReadonlySet<string> = new Set(["node-lost", "manager-lost"]);
 const STOPS: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
+const STARTS: ReadonlySet<string> = new Set(["start", "migrate_to"]);
 const REPORTED: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
 
 /** The plan must have been computed with `explain`. */
@@ -31,29 +32,27 @@ export function disturbances(plan: Schedule): Disturbance[] {
 }
 
 function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string | undefined>): Disturbance[] {
-  const { resource, activeOn, node } = instance;
+  const { resource, activeOn } = instance;
   const actions = instance.actions.filter(({ operation, state }) => REPORTED.has(operation) && state !== "blocked");
   if (!actions.some(({ operation }) => STOPS.has(operation))) return [];
   // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
-  const [from = node] = activeOn;
-  const why = because?.state === "implied" ? `, because ${from} is fenced` : reasonText(because?.because[0]);
-  const isFailover = lost.has(from) && node !== undefined && node !== from;
+  const [from = instance.node] = activeOn;
+  // It may be assigned to a node where its start is blocked.
+  const to = actions.some(({ operation }) => STARTS.has(operation)) ? instance.node : undefined;
+  const why = because?.state === "implied" ? `, because ${from} is to be fenced` : reasonText(because?.because[0]);
+  const isFailover = lost.has(from) && to !== undefined && to !== from;
   const text = isFailover
-    ? `${resource} fails over from ${from} to ${node}: ${from} stopped responding`
-    : `${resource} ${formatDisturbance(instance, actions, from)}${why}`;
+    ? `${resource} fails over from ${from} to ${to}: ${from} stopped responding`
+    : `${resource} ${formatDisturbance(actions, from, to)}${why}`;
   return [{ text, resource, ...(from === undefined ? {} : { node: from }) }];
 }
 
-function formatDisturbance(
-  { node }: InstanceExplanation,
-  actions: readonly ActionExplanation[],
-  from: string | undefined,
-): string {
+function formatDisturbance(actions: readonly ActionExplanation[], from?: string, to?: string): string {
   const does = (operation: string) => actions.some((action) => action.operation === operation);
   if (does("stop") || does("migrate_to")) {
-    if (node === undefined || (node === from && !does("start"))) return `is stopped on ${from}`;
-    return node === from ? `is restarted on ${node}` : `is moved from ${from} to ${node}`;
+    if (to === undefined) return `is stopped on ${from}`;
+    return to === from ? `is restarted on ${to}` : `is moved from ${from} to ${to}`;
   }
   return does("promote") ? `is demoted and promoted on ${from}` : `is demoted on ${from}`;
 }

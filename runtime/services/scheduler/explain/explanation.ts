@@ -10,7 +10,7 @@ import { type Cluster, Flag, type Node, type Resource, Role } from "../state/sta
 import { isClone, stripInstance, topResource } from "../state/tree.ts";
 import { explainActions, explainNodeActions } from "./action-explanation.ts";
 import { contributionsOn, scoreFor, whyNotOn, whyNowhere, whyUnmanaged } from "./causes/unassigned.ts";
-import { nodeReason } from "./reason.ts";
+import { failureReason, nodeReason } from "./reason.ts";
 import type { Contribution, Recorder } from "./recorder.ts";
 
 /** Also stores each instance's reasons in its `causes`. */
@@ -40,12 +40,19 @@ function explainInstance(cluster: Cluster, recorder: Recorder, resource: Resourc
     ...given({ node: placed?.name }),
     role: placed === undefined ? "Stopped" : roleText(nextRole === Role.Unknown ? Role.Started : nextRole),
     activeOn: resource.activeNodes.map((node) => node.name),
+    ...(isLeftFailed(cluster, resource) ? { leftFailed: true } : {}),
     ...roomOf(resource),
     because:
       placed === undefined ? whyNowhere(cluster, recorder, resource) : whyHere(cluster, recorder, resource, placed),
     nodes,
     actions: explainActions(cluster, recorder, resource),
   };
+}
+
+/** The flag `failed` alone is also set without a failed operation, as for a resource on a lost guest node. */
+function isLeftFailed(cluster: Cluster, resource: Resource): boolean {
+  if (resource.managed || !resource.failed) return false;
+  return resource.activeNodes.some((node) => failureReason(cluster, resource, node) !== undefined);
 }
 
 function roomOf(resource: Resource): Pick<InstanceExplanation, "room"> {
@@ -111,7 +118,7 @@ function whyNotHere(cluster: Cluster, recorder: Recorder, resource: Resource, no
 function whyHere(cluster: Cluster, recorder: Recorder, resource: Resource, node: Node): Reason[] {
   const reasons: Reason[] = [];
   const tie = recorder.choices.get(resource)?.tie;
-  if (!resource.managed && tie !== undefined) return [withCauses(tie, whyUnmanaged(cluster, resource))];
+  if (!resource.managed && tie !== undefined) return [leftAlone(tie, whyUnmanaged(cluster, resource))];
   for (const entry of contributionsOn(recorder, resource, node)) {
     if (entry.after > (entry.before ?? 0)) reasons.push(entry.reason);
   }
@@ -131,7 +138,9 @@ function whyHere(cluster: Cluster, recorder: Recorder, resource: Resource, node:
   return unique.length > 0 ? unique : [defaultReason(resource, node)];
 }
 
-function withCauses(reason: Reason, because: readonly Reason[]): Reason {
+/** The scheduler treats a blocked resource as unmanaged, but the operator has not made it so. */
+function leftAlone(reason: Reason, because: readonly Reason[]): Reason {
+  if (because[0]?.code === "failed") return { ...reason, text: "it is blocked, so it stays as it is", because };
   return because.length === 0 ? reason : { ...reason, because };
 }
 

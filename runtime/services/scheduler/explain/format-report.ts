@@ -73,12 +73,13 @@ function causeLines(report: ExplainReport, statement: string, because: readonly 
 }
 
 /** "web runs on n2", "web is to move from n1 to n2". */
-function formatState({ resource, node, role, activeOn, actions }: InstanceExplanation): string {
+function formatState({ resource, node, role, activeOn, leftFailed, actions }: InstanceExplanation): string {
   const now = activeOn.join(" and ");
   const promoted = role === "Promoted" ? " and be promoted" : "";
   if (node === undefined) return now === "" ? `${resource} is stopped` : `${resource} is to stop on ${now}`;
   if (activeOn.length === 0) return `${resource} is to start on ${node}${promoted}`;
   if (activeOn.length === 1 && activeOn[0] === node) {
+    if (leftFailed) return `${resource} has failed on ${node}, and is not recovered`;
     const does = (wanted: string) =>
       actions.some(({ operation, state }) => operation === wanted && state !== "blocked");
     if (does("demote") && role !== "Promoted") return `${resource} is to be demoted on ${node}`;

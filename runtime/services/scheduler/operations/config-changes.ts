@@ -1,10 +1,9 @@
 // Stage: handles configuration changes since operations ran: agents, parameters, and removed operations.
 
-import { BLOT } from "../../../model/secrets.ts";
 import { formatInterval } from "../../../model/values/duration.ts";
 import { setReason } from "../action/action.ts";
 import { clearFailures, resourceAction, simpleAction, triggerUnfencing } from "../action/actions.ts";
-import { compareDigests, isWithoutSecrets, needsRemoteName, restartDigestOf } from "../action/digests.ts";
+import { compareDigests, isRedacted, needsRemoteName, restartDigestOf } from "../action/digests.ts";
 import { failureCount } from "../action/fail-counts.ts";
 import { operationConfig } from "../action/operation-meta.ts";
 import { newOrdering, orderOperations } from "../constraints/orderings.ts";
@@ -49,17 +48,28 @@ function compareEntry(cluster: Cluster, resource: Resource, node: Node, entry: H
   if (range.start < range.stop) return;
   for (let i = Math.max(0, range.start); i < sorted.length; i += 1) {
     const operation = sorted[i];
-    if (operation !== undefined) compareOperation(cluster, resource, node, operation);
+    if (operation !== undefined) compareOperation(cluster, resource, node, operation, i === range.start);
   }
 }
 
-const CHECKED = new Set(["monitor", "start", "promote", "migrate_from"]);
+/** The one-shot operations whose digest says which parameters the resource runs with. */
+const ACTIVATING = new Set(["monitor", "start", "promote", "migrate_from"]);
 
-function compareOperation(cluster: Cluster, resource: Resource, node: Node, operation: HistoryOperation): void {
+/**
+ * `isFirst`: the oldest record of the running instance, which stands for its start. That may be a demote, since each one-shot result overwrites the one
+ * before. Pacemaker ignores it, and so never applies a change to a demoted instance.
+ */
+function compareOperation(
+  cluster: Cluster,
+  resource: Resource,
+  node: Node,
+  operation: HistoryOperation,
+  isFirst: boolean,
+): void {
   const { task, intervalMs } = operation;
   if (intervalMs > 0 && (resource.maintenance || node.maintenance)) {
     scheduleCancel(cluster, resource, operation.element.attributes["call-id"], task, intervalMs, node);
-  } else if (intervalMs > 0 || CHECKED.has(task.toLowerCase())) {
+  } else if (intervalMs > 0 || isFirst || ACTIVATING.has(task.toLowerCase())) {
     if (needsRemoteName(cluster, resource)) {
       cluster.parameterChecks.push({ resource, node, operation, kind: "active" });
     } else if (checkOperation(cluster, resource, node, operation)) {
@@ -109,10 +119,10 @@ export function checkOperation(cluster: Cluster, resource: Resource, node: Node,
     }
     return true;
   }
-  const startsIt = intervalMs === 0 && ["monitor", "migrate_from", "promote"].includes(operation.task);
+  const startsIt = intervalMs === 0 && ["monitor", "migrate_from", "promote", "demote"].includes(operation.task);
   const task = startsIt ? "start" : operation.task;
   const digests = compareDigests(cluster, resource, operation, node);
-  if (isWithoutSecrets(cluster, operation) && digests.verdict !== "match") {
+  if (cluster.secretsRemoved && !isRedacted(operation) && digests.verdict !== "match") {
     const secure = operation.element.attributes["op-secure-digest"];
     if (secure !== undefined && secure === digests.secure()) {
       const magic = operation.element.attributes["transition-magic"];
@@ -121,8 +131,6 @@ export function checkOperation(cluster: Cluster, resource: Resource, node: Node,
       );
       return false;
     }
-    // Redaction left nothing to compare.
-    if (secure === undefined && operation.element.attributes["op-digest"] === BLOT) return false;
   }
   if (digests.verdict !== "match" && intervalMs === 0)
     cluster.explain?.parametersChanged(resource, { operation, digests });

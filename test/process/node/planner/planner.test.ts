@@ -54,6 +54,8 @@ test("what two versions share is not sent", () => {
 });
 
 test("the thread makes the same plans and finds the same reasons, also after a change and after idling", async (t) => {
+  // The reply timeout assumes real-time priority. Without it, the nodes of other tests can starve this thread.
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   let starts = 0;
   const planner = new Planner(assert.fail, () => {
     starts += 1;

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
@@ -17,16 +17,9 @@ import { allPids, type ProcessFacts, processFacts } from "../../../../runtime/os
 import type { ProcessIdentity } from "../../../../sdk/mod.ts";
 import { createFakeWorld } from "../../../../sdk/testing/mod.ts";
 import { eventually } from "../../../eventually.ts";
+import { freePort } from "../../../free-port.ts";
 
 const HOST = join(import.meta.dirname, "victim-host.ts");
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  return typeof address === "object" && address !== null ? address.port : 0;
-}
 
 /** Checks for a listener on the port. */
 async function answers(port: number): Promise<boolean> {

@@ -230,7 +230,7 @@ test("a CIB grows no larger than can be sent to a joining member", () => {
   };
   let grown = 0;
   while (grown < 100 && grow() === "done") grown += 1;
-  assert.ok(grown >= 30 && grown < 40, `${grown}`);
+  assert.ok(grown >= 60 && grown < 70, `${grown}`);
   assert.equal(grow(), "too-large");
   cluster.start(3);
   cluster.view([1, 2, 3]);

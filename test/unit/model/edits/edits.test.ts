@@ -102,6 +102,18 @@ describe("resource move and clear", () => {
     assert.doesNotMatch(section(back, "constraints"), /cli-ban/);
   });
 
+  test("a clone that runs on the target already: a note says that it does not move", () => {
+    const notes = (cib: Element, id: string, to: string): string => {
+      const result = moveEdits(cib, id, { to });
+      return "edits" in result ? result.notes.join(" ") : assert.fail(result.refused);
+    };
+    const running = parseXml(formatXml(CIB).replace('<lrm_resource id="web"', '<lrm_resource id="cache"'));
+    assert.match(notes(running, "everywhere", "n1"), /on n1 already.*systole resource ban everywhere/);
+    assert.match(notes(running, "cache", "n1"), /on n1 already/);
+    assert.doesNotMatch(notes(running, "everywhere", "n2"), /already/);
+    assert.doesNotMatch(notes(CIB, "everywhere", "n1"), /already/);
+  });
+
   test("to an unavailable node: the notes name the cause and the remedy", () => {
     const text = (cib: Element): string[] => {
       const result = moveEdits(cib, "web", { to: "n2" });

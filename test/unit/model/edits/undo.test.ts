@@ -107,3 +107,13 @@ test("without later changes, an undo restores any change exactly", () => {
     { numRuns: 300, seed: 4 },
   );
 });
+
+test("a note names each resource that comes back disabled", () => {
+  const off = `<primitive id="off"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
+  const notes = (before: Element, now: Element) => {
+    const result = undoEdits(7, { before, after: now, now });
+    return "notes" in result ? result.notes.map((note) => note.split(" ")[0]) : result;
+  };
+  assert.deepEqual(notes(cib(A + off), cib("")), ['"off"']);
+  assert.deepEqual(notes(cib(A + off), cib(off)), []);
+});

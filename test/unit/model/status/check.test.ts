@@ -11,8 +11,8 @@ const ran = (id: string, rc = "0"): string =>
   `<lrm_resource id="${id}" class="ocf" provider="systole" type="dummy"><lrm_rsc_op id="${id}_last_0" operation="start" interval="0" call-id="2" rc-code="${rc}" op-status="0"/></lrm_resource>`;
 
 /** Two nodes with quorum; web should be running. */
-function status(states: string, meta = ""): ClusterStatus {
-  const web = `<primitive id="web" class="ocf" provider="systole" type="dummy">${meta}</primitive>`;
+function status(states: string, meta = "", wrap = (primitive: string) => primitive): ClusterStatus {
+  const web = wrap(`<primitive id="web" class="ocf" provider="systole" type="dummy">${meta}</primitive>`);
   const power =
     '<primitive id="power" class="stonith" type="systole:dummy"><meta_attributes id="p"><nvpair id="p-r" name="target-role" value="Stopped"/></meta_attributes></primitive>';
   const cib = parseXml(
@@ -42,5 +42,44 @@ describe("the overall state", () => {
     const good = status(state(1, true, ran("web")) + state(2, true));
     const lost = { ...good, quorum: { ...good.quorum, quorate: false, reason: "No quorum." } };
     assert.deepEqual(texts(lost), ["2 No quorum."]);
+  });
+});
+
+describe("a promotable clone", () => {
+  const unpromoted = ran("web");
+  const promoted = unpromoted.replace('"start"', '"promote"');
+  const clone = (first: string, options: Record<string, string> = {}): ClusterStatus => {
+    const pairs = Object.entries({ promotable: "true", ...options }).map(
+      ([name, value]) => `<nvpair id="c-${name}" name="${name}" value="${value}"/>`,
+    );
+    const meta = `<meta_attributes id="c-m">${pairs.join("")}</meta_attributes>`;
+    return status(
+      state(1, true, first) + state(2, true, unpromoted),
+      "",
+      (web) => `<clone id="c">${meta}${web}</clone>`,
+    );
+  };
+
+  test("is critical while it runs without a promoted instance", () => {
+    assert.deepEqual(texts(clone(unpromoted)), ["2 c has no promoted instance"]);
+    assert.deepEqual(texts(clone(promoted)), []);
+  });
+
+  test("causes only a warning during a promotion", () => {
+    const promoting = promoted.replace(/call-id.*op-status="0"/, 'call-id="-1" rc-code="193" op-status="-1"');
+    assert.deepEqual(texts(clone(promoting)), ["1 web is promoting on n1"]);
+  });
+
+  test("is not critical if the cluster must not promote it", () => {
+    const reasons = [
+      ["target-role", "Unpromoted"],
+      ["target-role", "Stopped"],
+      ["promoted-max", "0"],
+      ["is-managed", "false"],
+      ["maintenance", "true"],
+    ] as const;
+    const critical = (of: ClusterStatus) => findingsOf(of).filter(({ level }) => level === 2);
+    for (const [name, value] of reasons) assert.deepEqual(critical(clone(unpromoted, { [name]: value })), [], name);
+    assert.deepEqual(critical({ ...clone(unpromoted), maintenance: true }), []);
   });
 });

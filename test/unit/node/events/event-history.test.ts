@@ -9,7 +9,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
-import { collectEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
+import { collectEvents, mergeEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
 import type { EventQuery } from "../../../../runtime/protocol/peer/events.ts";
 import type { ClusterEvent } from "../../../../runtime/services/messages.ts";
 import { rpcNetwork } from "../rpc/network.ts";
@@ -95,7 +95,7 @@ test("all members are queried, duplicates are merged, and unresponsive members a
   ];
   const { node } = rpcNetwork(3, { dead: [3] });
   for (const [at, own] of seen.entries()) serveEvents(node(at + 1), async () => own);
-  const pending = collectEvents(node(1), ALL);
+  const pending = collectEvents(node(1), ALL, (id) => `n${id}`);
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
   mock.timers.tick(5_000);
   const answer = await pending;
@@ -103,7 +103,33 @@ test("all members are queried, duplicates are merged, and unresponsive members a
     answer?.events.map(({ text }) => text),
     ["n2 says hello", "members are n1, n2", "web stops"],
   );
-  assert.deepEqual(answer?.silent, [3]);
+  assert.deepEqual(
+    answer.events.map(({ recordedBy }) => recordedBy),
+    [["n2"], ["n1", "n2"], ["n1"]],
+  );
+  assert.deepEqual(answer?.silent, ["n3"]);
+});
+
+test("equal records of recovery by two coordinators stay apart: they are two sides of a partition", () => {
+  const down = (epochMs: number) => [{ ...event(epochMs, "db has no working instance"), kind: "recovery" }];
+  const merged = mergeEvents(new Map(Object.entries({ n1: down(5), n2: down(6) })));
+  assert.deepEqual(
+    merged.map(({ recordedBy }) => recordedBy),
+    [["n1"], ["n2"]],
+  );
+});
+
+test("a list of resources crosses the network without a member that older nodes would refuse", async () => {
+  const down = { ...event(5, "db, ip have no working instance"), kind: "recovery", resources: ["db", "ip"] };
+  const { node } = rpcNetwork(2);
+  serveEvents(node(1), async () => []);
+  serveEvents(node(2), async () => [down]);
+  const sent = (await node(1).callAll("events", { question: ALL })).flatMap(({ result }) => result?.events ?? []);
+  assert.deepEqual(
+    sent.map((one) => "resources" in one),
+    [false],
+  );
+  assert.deepEqual((await collectEvents(node(1), ALL, (id) => `n${id}`)).events, [{ ...down, recordedBy: ["n2"] }]);
 });
 
 test("the reasons of a plan are emitted shortly after, with the plan's time; of too many plans, only the latest", async (t) => {

@@ -110,7 +110,7 @@ test("a batch that is corrupt, compressed twice, or too large when decompressed 
   const deflated = (bytes: Uint8Array) => encodeCbor(deflateRawSync(bytes, { level: 1 }));
   assert.deepEqual(codes(encodeCbor(Uint8Array.of(0xff, 0xff))), ["invalid"]);
   assert.deepEqual(codes(deflated(deflated(codec.encode(commit(1))))), ["unknown-type"]);
-  assert.deepEqual(codes(deflated(new Uint8Array(65 * 1024 * 1024))), ["too-large"]);
+  assert.deepEqual(codes(deflated(new Uint8Array(129 * 1024 * 1024))), ["too-large"]);
 });
 
 test("under load, operation messages are held for batching, or until any other message is sent", () => {

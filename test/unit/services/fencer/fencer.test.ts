@@ -423,6 +423,13 @@ test("without a device the fence fails with a message", () => {
   assert.match(harness.outcomes[0]?.record.text ?? "", /no fence device is configured for n3/);
 });
 
+test("a fence whose device is stopped fails with the command that starts it", () => {
+  const meta = '<meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes>';
+  const harness = new Harness(cib(`<primitive id="bmc" class="stonith" type="systole:dummy">${meta}</primitive>`));
+  harness.fence();
+  assert.match(harness.outcomes[0]?.record.text ?? "", /systole resource start bmc/);
+});
+
 test("on is read as on", () => {
   const harness = new Harness(cib(device("power")));
   harness.fence("on");

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { realFiles } from "../../../../runtime/node/store/files.ts";
-import { ArbiterConnections } from "../../../../runtime/standalone/arbiter/connections.ts";
+import { ConnectionLimit } from "../../../../runtime/os/http/connections.ts";
 import { RegisterStore } from "../../../../runtime/standalone/arbiter/register-store.ts";
 import { openArbiterServer } from "../../../../runtime/standalone/arbiter/server.ts";
 
@@ -59,7 +59,7 @@ test("idle connections lock no node out", async (t) => {
 
 test("eviction takes the oldest unauthenticated connection of the address that has the most", () => {
   const ended: string[] = [];
-  const connections = new ArbiterConnections(5);
+  const connections = new ConnectionLimit(5);
   const enter = (remoteAddress: string, remotePort: number): void =>
     connections.add({ remoteAddress, remotePort }, () => ended.push(`${remoteAddress} ${remotePort}`));
   enter("node", 1);

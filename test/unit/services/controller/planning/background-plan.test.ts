@@ -93,6 +93,25 @@ test("continuous changes do not delay a fence", () => {
   assert.deepEqual(harness.fences, ["n3"]);
 });
 
+test("changes are held from a stale plan until the next one has begun", () => {
+  const harness = planning();
+  assert.equal(harness.controller.holdsChanges, false);
+  harness.configurationChanges();
+  harness.planArrives(START_A);
+  assert.equal(harness.controller.holdsChanges, true);
+  harness.planArrives(START_A);
+  assert.equal(harness.controller.holdsChanges, false);
+  assert.deepEqual(harness.operations, ["n2 start a"]);
+});
+
+test("a node that is no longer the coordinator holds no changes", () => {
+  const harness = planning();
+  harness.configurationChanges();
+  harness.planArrives(START_A);
+  harness.view([1, 2, 3], { coordinator: 2 });
+  assert.equal(harness.controller.holdsChanges, false);
+});
+
 test("while the cluster is idle, continuous changes are planned in the background", () => {
   const harness = planning();
   for (let plans = 2; plans < 10; plans += 1) {

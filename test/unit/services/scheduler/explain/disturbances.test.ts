@@ -59,7 +59,7 @@ test("a failure, a constraint and a lost node are each named as the cause", () =
   const clone = '<clone id="all"><primitive id="cache" class="ocf" provider="systole" type="dummy"/></clone>';
   assert.deepEqual(
     summaries(state(1, LOST, ran("cache", "start", 0)) + state(2, HERE, ran("cache", "start", 0)), "", clone),
-    ["cache:0 is stopped on n1, because n1 is fenced"],
+    ["cache:0 is stopped on n1, because n1 is to be fenced"],
   );
 });
 
@@ -69,6 +69,21 @@ test("a resource stopped for lack of quorum is not reported as restarting", () =
     summariesOf({ ...cib, attributes: { ...cib.attributes, "have-quorum": "0" } }).map((text) => text.split(",")[0]),
     ["web is stopped on n1"],
   );
+});
+
+test("a resource that cannot start on its new node is reported as stopped, not as moved", () => {
+  const disabled =
+    '<meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/></meta_attributes></primitive>';
+  const resources = WEB + WEB.replace("web", "disk").replace("/>", `>${disabled}`);
+  const constraints =
+    '<rsc_location id="l" rsc="web" node="n2" score="INFINITY"/><rsc_order id="o" first="disk" then="web"/>';
+  for (const how of [HERE, LOST]) {
+    const texts = summaries(state(1, how, ran("web", "start", 0)) + state(2, HERE), constraints, resources);
+    assert.deepEqual(
+      texts.map((text) => text.split(",")[0]),
+      ["web is stopped on n1"],
+    );
+  }
 });
 
 test("a resource that starts for the first time, or keeps running, is not reported", () => {

@@ -1,17 +1,17 @@
-// Bounds the open connections of an arbiter.
+// Bounds the open connections of a server.
 //
-// Anyone who reaches the port can open idle connections, yet a node must get in at once, because it needs the vote when everything else is failing. So no
+// Anyone who reaches the port can open idle connections, yet a legitimate client must get in at once, above all when everything else is failing. So no
 // connection is refused. At the limit, the oldest unauthenticated connection of the address with the most is evicted.
 
 import type { Socket } from "node:net";
 
 /** Identifies a connection, with or without TLS. */
-type Peer = Pick<Socket, "remoteAddress" | "remotePort">;
+export type Peer = Pick<Socket, "remoteAddress" | "remotePort">;
 
 interface Connection {
   readonly address: string;
   readonly end: () => void;
-  /** It has presented the token. */
+  /** It has presented a valid token. */
   authenticated: boolean;
 }
 
@@ -19,7 +19,7 @@ function keyOf({ remoteAddress = "", remotePort = 0 }: Peer): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-export class ArbiterConnections {
+export class ConnectionLimit {
   readonly #limit: number;
   /** In order of arrival. */
   readonly #open = new Map<string, Connection>();

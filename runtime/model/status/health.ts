@@ -1,0 +1,36 @@
+// Summarizes the cluster's health in one line and a few counts.
+
+import type { Problem } from "./problems/problem.ts";
+import type { ClusterStatus, ResourceStatus } from "./schema.ts";
+import type { ResourceWord, States } from "./states.ts";
+
+export interface Health {
+  readonly tone: "good" | "warn" | "bad";
+  readonly headline: string;
+  readonly problems: number;
+  /** The number of primitives in each state that occurs. */
+  readonly resources: readonly { readonly word: ResourceWord; readonly count: number }[];
+}
+
+/** `problems`: most severe first. */
+export function healthOf(status: ClusterStatus, states: States, problems: readonly Problem[]): Health {
+  const counts = new Map<ResourceWord, number>();
+  const count = ({ id, kind, members }: ResourceStatus): void => {
+    const word = states.resources[id];
+    if (kind === "primitive" && word !== undefined) counts.set(word, (counts.get(word) ?? 0) + 1);
+    members.forEach(count);
+  };
+  status.resources.forEach(count);
+  const resources = [...counts].map(([word, count]) => ({ word, count })).sort((a, b) => b.count - a.count);
+  return { ...verdict(status, problems), problems: problems.length, resources };
+}
+
+function verdict(status: ClusterStatus, [worst]: readonly Problem[]): Pick<Health, "tone" | "headline"> {
+  if (worst?.level === 2) return { tone: "bad", headline: worst.title };
+  if (status.maintenance) return { tone: "warn", headline: "Maintenance: nothing is started, stopped or monitored" };
+  const restriction = status.leftBehind.find(({ kind }) => kind !== "move")?.text;
+  const warning = worst?.title ?? restriction;
+  return warning === undefined
+    ? { tone: "good", headline: "The cluster is healthy" }
+    : { tone: "warn", headline: warning };
+}

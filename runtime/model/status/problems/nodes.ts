@@ -1,0 +1,129 @@
+// The problems of nodes: lost, not fenced, offline, or impossible to fence.
+
+import { given } from "../../../kernel/objects.ts";
+import { commandLine } from "../../command-line.ts";
+import { leftRunningText } from "../format.ts";
+import { needsFence } from "../nodes.ts";
+import type { ClusterStatus, NodeStatus, ResourceStatus } from "../schema.ts";
+import { named, type Problem, sentence, splitMessage } from "./problem.ts";
+
+const START_NODE = "systemctl start systole";
+
+export function nodeProblems(status: ClusterStatus): Problem[] {
+  const nodes = status.nodes.filter(({ kind }) => kind !== "ping");
+  return [...nodes.flatMap((node) => stateProblems(status, node)), ...unfenceableProblems(status)];
+}
+
+function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
+  const { name, state, leftRunning, reason } = node;
+  if (leftRunning !== undefined) {
+    const title = `${name} is ${leftRunningText(leftRunning)}`;
+    const fix = `Start Systole on ${name}. Until then, nothing monitors them.`;
+    return [{ code: "node-left-running", level: 1, title, fix, command: START_NODE, node: name }];
+  }
+  if (state === "online") return restrictions(status, node);
+  if (state === "pending" && needsFence(node) && status.quorum.quorate) return [uncleanProblem(status, node)];
+  if (state === "pending" || state === "shutting-down") {
+    const title = `${name} is ${state === "pending" ? "joining" : "shutting down"}`;
+    const cause = reason && `It is not online yet, because ${reason}.`;
+    return [{ code: "node-changing", level: 1, title, ...given({ cause }), node: name }];
+  }
+  // The problem of the quorum names the missing nodes, and nobody here can fence them.
+  if (!status.quorum.quorate && status.quorum.established) return [];
+  return [state === "offline" ? offlineProblem(status, node) : uncleanProblem(status, node)];
+}
+
+/** A standby or maintenance that lasts until a restart is not in the configuration, so it is not listed as left behind. */
+function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {
+  const modes = [...(node.standby ? ["standby"] : []), ...(node.maintenance && !maintenance ? ["maintenance"] : [])];
+  return modes
+    .map((mode) => `${node.name} is in ${mode}`)
+    .filter((title) => leftBehind.every(({ text }) => text !== title))
+    .map((title) => ({
+      code: "node-restricted",
+      level: 1,
+      title,
+      cause: "A transient node attribute sets it. It ends when the node restarts.",
+      node: node.name,
+    }));
+}
+
+function offlineProblem({ fencingHistory }: ClusterStatus, { name, kind }: NodeStatus): Problem {
+  const problem = { code: "node-offline", level: 1, title: `${name} is offline`, node: name } as const;
+  if (kind !== "member") return problem;
+  const fence = fencingHistory.findLast(
+    ({ target, state, action }) => target === name && state === "done" && action !== "on",
+  );
+  const fix = `Power ${name} on, and start Systole there.`;
+  if (fence === undefined) return { ...problem, fix, command: START_NODE };
+  const through = fence.device === undefined ? "" : ` through ${fence.device}`;
+  const because = fence.cause === undefined ? "" : `, because ${fence.cause.text}`;
+  const cause = sentence(`It was last fenced${through}${because}`);
+  return { ...problem, cause, epochMs: fence.epochMs, fix, command: START_NODE };
+}
+
+function uncleanProblem(status: ClusterStatus, { name, state, reason, unfenceable }: NodeStatus): Problem {
+  const ids = waitingFor(status.resources, name);
+  const listed = ids.length === 0 ? "" : ` Not recovered until it is fenced: ${named(ids)}.`;
+  const waiting = ids.length === 0 ? "" : ` Waiting: ${named(ids)}.`;
+  const held =
+    state === "pending" ? ` ${name} is a member again, but nothing is started until it is fenced.${waiting}` : listed;
+  const last = status.fencingHistory.findLast((one) => one.target === name && one.state !== "pending");
+  if (last?.state !== "failed" && unfenceable === undefined) {
+    return {
+      code: "node-unclean",
+      level: 2,
+      title: `${name} is not fenced yet`,
+      cause: `${name} is unclean${reason === undefined ? "" : `, because ${reason}`}.${held}`,
+      fix: "None is needed if the fence succeeds: the cluster then recovers by itself.",
+      node: name,
+    };
+  }
+  // The fencer only knows that it found no usable device. The configuration tells why.
+  const gap = unfenceable === undefined ? undefined : fencingGap(unfenceable);
+  const confirm = commandLine("fence", "confirm", name);
+  return {
+    code: "fence-failed",
+    level: 2,
+    title: `${name} ${gap === undefined ? "could not" : "cannot"} be fenced`,
+    cause: `${gap?.cause ?? sentence(`The fence failed: ${last?.text ?? "no reason was given"}`)}${held}`,
+    ...given({ epochMs: gap === undefined ? last?.epochMs : undefined }),
+    fix: `${gap?.fix ?? "Repair the fence device; the cluster retries by itself."} As a last resort, power ${name} off by hand, and only then run "${confirm}".`,
+    command: gap?.command ?? commandLine("fencing"),
+    node: name,
+  };
+}
+
+/** What may be active on a node that is not fenced yet, and is meant to run. */
+function waitingFor(resources: readonly ResourceStatus[], node: string): string[] {
+  return resources.flatMap(({ id, disabled, activities, unprobedOn, members }) => {
+    if (disabled) return [];
+    const isHeld = unprobedOn === node || activities.some((one) => one.node === node && one.unclean);
+    return [...(isHeld ? [id] : []), ...waitingFor(members, node)];
+  });
+}
+
+/** Splits `NodeStatus.unfenceable` into its cause, its fix, and the command that the fix names. */
+function fencingGap(text: string): { readonly cause: string; readonly fix: string; readonly command: string } {
+  const { first, rest } = splitMessage(text);
+  const command = /"(systole (?:resource start|fence-device create)[^"]*)"/.exec(text)?.[1] ?? commandLine("fencing");
+  if (rest === undefined) return { cause: "No running fence device lists it.", fix: text, command };
+  return { cause: sentence(first), fix: rest.replace(` with "${command}"`, ""), command };
+}
+
+/** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */
+function unfenceableProblems({ nodes, fencing, quorum }: ClusterStatus): Problem[] {
+  const byGap = new Map<string, string[]>();
+  for (const node of fencing.devices === 0 ? [] : nodes) {
+    const { name, unfenceable } = node;
+    if (unfenceable === undefined || (needsFence(node) && quorum.quorate)) continue;
+    byGap.set(unfenceable, [...(byGap.get(unfenceable) ?? []), name]);
+  }
+  return [...byGap].map(([gap, names]) => ({
+    code: "unfenceable",
+    level: 1,
+    title: `No device can fence ${named(names)}, so a loss would not fail over`,
+    ...fencingGap(gap),
+    ...given({ node: names.length === 1 ? names[0] : undefined }),
+  }));
+}

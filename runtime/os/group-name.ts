@@ -1,0 +1,16 @@
+// Names a group for the message of a command. It is apart from system-names.ts, which would load far more into every command.
+
+import { execFileSync } from "node:child_process";
+
+/** A directory server that is down must not hold up a command. */
+export const LOOKUP_TIMEOUT_MS = 3_000;
+
+/** Falls back to the number. Blocks, so it is for commands, not for nodes. */
+export function groupName(id: number): string {
+  try {
+    const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS });
+    return line.split(":")[0] || `${id}`;
+  } catch {
+    return `${id}`;
+  }
+}

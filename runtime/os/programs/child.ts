@@ -1,0 +1,124 @@
+// Starts one service or program in this process, with its mark and priority and in a session of its own. The node and its spawner both use this.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import type { Readable, Writable } from "node:stream";
+import type { ExitStatus } from "../../../sdk/mod.ts";
+import { type Mark, startMarked } from "../processes/marks.ts";
+import { processFacts } from "../processes/proc.ts";
+import { startAs } from "../scheduling-priority.ts";
+import { discardOutput } from "./leftover-output.ts";
+import type { ProgramStart } from "./user.ts";
+
+/** How long to wait for output after the exit: a leftover process may hold the pipe open. */
+const OUTPUT_GRACE_MS = 200;
+
+/** Plain data, so that it can be sent to the spawner. */
+export type ChildRequest = ProgramStart & { readonly directory: string } & (
+    | {
+        readonly role: "program";
+        readonly hasInput: boolean;
+        /** Runs as this user, without supplementary groups. */
+        readonly user?: { readonly uid: number; readonly gid: number } | undefined;
+      }
+    | {
+        readonly role: "service";
+        readonly mark: Mark | undefined;
+        /** The descriptor of its log file. It must stay open until the start has settled. */
+        readonly output: number;
+      }
+  );
+
+/** A started process. A service has no pipes, and does not keep this process alive. */
+export interface Child {
+  readonly pid: number;
+  /** 0 without /proc. */
+  readonly startTicks: number;
+  readonly stdin: Writable | null;
+  readonly stdout: Readable | null;
+  readonly stderr: Readable | null;
+  readonly hasExited: boolean;
+  /** Undefined if the spawner has died: a program has been killed then, and a service may still run. */
+  readonly exited: Promise<ExitStatus | undefined>;
+  /** Like `exited`, but after the output has ended or timed out. The caller must stop reading then. */
+  readonly finished: Promise<ExitStatus | undefined>;
+  /** Does nothing after the exit. */
+  signalGroup(signal: string): void;
+}
+
+/** Signals a process group, which may be empty. */
+export function killGroup(leader: number, signal: string): void {
+  try {
+    process.kill(-leader, signal);
+  } catch {
+    // The whole group has exited.
+  }
+}
+
+function spawnProcess(request: ChildRequest): ChildProcess {
+  const { file, args, directory: cwd, env } = request;
+  const common = { cwd, env, detached: true };
+  if (request.role === "service") {
+    const { mark, output } = request;
+    return startMarked(mark, () =>
+      startAs("service", () => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
+    );
+  }
+  // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
+  const stdin = request.hasInput ? "pipe" : "ignore";
+  return startAs("program", () => spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }));
+}
+
+/** Call at the exit. */
+function outputEnded(child: ChildProcess): Promise<void> {
+  return new Promise((resolve) => {
+    // Poll the pipes once more first, in case this process was stalled.
+    const timer = setTimeout(() => setImmediate(resolve), OUTPUT_GRACE_MS);
+    child.once("close", () => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
+
+/**
+ * Blocks this thread until the program is loaded. Rejects with the system's error.
+ * `onLeftover` takes each output pipe when the child has finished.
+ */
+export async function spawnChild(request: ChildRequest, onLeftover = discardOutput): Promise<Child> {
+  const child = spawnProcess(request);
+  const { pid, stdin, stdout, stderr } = child;
+  if (pid === undefined) throw (await once(child, "error"))[0];
+  if (request.role === "service") child.unref();
+  // The exit status is more informative than a broken pipe.
+  for (const pipe of [stdin, stdout, stderr]) pipe?.on("error", () => undefined);
+  let ended: Promise<void> | undefined;
+  const exited = new Promise<ExitStatus>((resolve) => {
+    child.once("exit", (code, signal) => {
+      ended = outputEnded(child);
+      resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal });
+    });
+  });
+  const finished = exited.then(async (status) => {
+    await ended;
+    for (const pipe of [stdout, stderr]) onLeftover(pipe);
+    return status;
+  });
+  // Until the exit event, the pid belongs to the child, at least as a zombie.
+  const startTicks = processFacts(pid)?.startTicks ?? 0;
+  return {
+    pid,
+    startTicks,
+    stdin,
+    stdout,
+    stderr,
+    exited,
+    finished,
+    get hasExited() {
+      return ended !== undefined;
+    },
+    signalGroup(signal) {
+      if (ended === undefined) killGroup(pid, signal);
+    },
+  };
+}

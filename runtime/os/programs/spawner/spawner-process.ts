@@ -1,0 +1,197 @@
+// The node's end of one spawner process: sends it starts, tracks its children, and ends it when it is idle or stuck.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { Socket } from "node:net";
+import { fileURLToPath } from "node:url";
+import { errorText } from "../../errors.ts";
+import { allPids, processFacts } from "../../processes/proc.ts";
+import { serviceOomScore, startAs, trackProgram } from "../../scheduling-priority.ts";
+import { type Child, type ChildRequest, killGroup } from "../child.ts";
+import { discardOutput } from "../leftover-output.ts";
+import { type FromSpawner, PROTOCOL, type ToSpawner } from "./protocol.ts";
+import { RemoteChild } from "./remote-child.ts";
+import { NotBegunError, type OnSpawnerEnd, type Spawner, SpawnerLostError } from "./start-queue.ts";
+
+/** Enough to keep it busy during a long turn of the node. Further starts wait in the node, where they can still be aborted. */
+const MAX_PENDING_STARTS = 8;
+/** The usual interval of monitors, and a little more. */
+const IDLE_MS = 12_000;
+/** A spawn takes milliseconds, unless the file system of its program hangs. Less than the default timeout of operations. */
+const STUCK_MS = 10_000;
+
+/** A small heap and few threads: it holds little, and each fork copies its page tables. */
+const NODE_FLAGS = ["--max-semi-space-size=1", "--v8-pool-size=1"];
+
+function entryPoint(): string[] {
+  if (!import.meta.url.endsWith(".ts")) return [fileURLToPath(new URL("./spawner.mjs", import.meta.url))];
+  return ["--import", import.meta.resolve("tsx"), fileURLToPath(new URL("./main.ts", import.meta.url))];
+}
+
+interface PendingStart {
+  readonly request: ChildRequest;
+  resolve(child: Child): void;
+  reject(error: Error): void;
+}
+
+export class SpawnerProcess implements Spawner {
+  readonly #process: ChildProcess;
+  readonly #onEnd: OnSpawnerEnd;
+  readonly #pending = new Map<number, PendingStart>();
+  readonly #children = new Map<number, RemoteChild>();
+  readonly #idleTimer: NodeJS.Timeout;
+  /** Runs from the last answer, or from the first start since. */
+  readonly #stuckTimer: NodeJS.Timeout;
+  #state: "starting" | "ready" | "stuck" | "ended" = "starting";
+  #lastId = 0;
+  /** It is known not to have begun the pending starts from this id on. */
+  #notBegunFrom = Number.POSITIVE_INFINITY;
+  /** Pending starts and unfinished programs. Only these keep the node alive. */
+  #awaited = 0;
+
+  constructor(onEnd: OnSpawnerEnd, { idleMs = IDLE_MS, stuckMs = STUCK_MS } = {}) {
+    this.#onEnd = onEnd;
+    const oomScore = serviceOomScore();
+    const args = [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`];
+    this.#process = startAs("plugin", () =>
+      spawn(process.execPath, oomScore === undefined ? args : [...args, oomScore], {
+        cwd: "/",
+        env: {},
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+        serialization: "advanced",
+        detached: true,
+      }),
+    );
+    this.#process.on("message", (message: FromSpawner, pipe) => this.#receive(message, pipe));
+    // After its last messages have been read.
+    this.#process.once("exit", (code, signal) => setImmediate(() => this.#end(signal ?? `exit code ${code}`)));
+    this.#process.on("error", (error) => {
+      // Otherwise a message could not be sent, and the exit follows.
+      if (this.#process.pid === undefined) this.#end(errorText(error));
+    });
+    this.#idleTimer = setTimeout(() => this.#endIfIdle(), idleMs).unref();
+    this.#stuckTimer = setTimeout(() => this.#checkProgress(), stuckMs).unref();
+    this.#await(0);
+  }
+
+  get isReady(): boolean {
+    return this.#state === "ready";
+  }
+
+  get isFull(): boolean {
+    return this.#pending.size >= MAX_PENDING_STARTS;
+  }
+
+  start(request: ChildRequest): Promise<Child> {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    if (this.#pending.size === 0) this.#stuckTimer.refresh();
+    this.#await(1);
+    return new Promise((resolve, reject) => {
+      this.#pending.set(id, { request, resolve, reject });
+      this.#send({ id, kind: "start", request });
+    });
+  }
+
+  #checkProgress(): void {
+    const [oldest] = this.#pending.keys();
+    // Read its messages once more first, in case this process was stalled.
+    setImmediate(() => {
+      if (oldest !== undefined && this.#pending.has(oldest) && this.isReady) this.#kill();
+    });
+  }
+
+  /** Kills it with the processes that it has not reported yet. */
+  #kill(): void {
+    this.#state = "stuck";
+    // Stopped first: it must start no more, but remain the parent by which its unreported children are found.
+    this.#process.kill("SIGSTOP");
+    const reported = new Set([...this.#children.values()].map(({ pid }) => pid));
+    const unreported = allPids().filter((pid) => !reported.has(pid) && processFacts(pid)?.parent === this.#process.pid);
+    // It begins its starts in order, and even a child that has exited stays as a zombie now.
+    this.#notBegunFrom = [...this.#pending.keys()][unreported.length] ?? Number.POSITIVE_INFINITY;
+    for (const pid of unreported) {
+      try {
+        // It has no group of its own until shortly before its program is loaded.
+        process.kill(pid, "SIGKILL");
+      } catch {
+        // It has changed its user.
+      }
+      killGroup(pid, "SIGKILL");
+    }
+    this.#process.kill("SIGKILL");
+  }
+
+  #send(message: ToSpawner): void {
+    if (this.#process.connected) this.#process.send(message);
+  }
+
+  #await(change: number): void {
+    this.#awaited += change;
+    for (const handle of [this.#process, this.#process.channel]) {
+      if (this.#awaited > 0) handle?.ref();
+      else handle?.unref();
+    }
+  }
+
+  #receive(message: FromSpawner, pipe: unknown): void {
+    if (message.kind === "leftover") {
+      if (pipe instanceof Socket) discardOutput(pipe);
+      return;
+    }
+    if (this.#state === "ended" || this.#state === "stuck") return;
+    this.#idleTimer.refresh();
+    if (message.kind === "ready") {
+      this.#state = "ready";
+      return;
+    }
+    const { id } = message;
+    if (message.kind === "started" || message.kind === "failed") {
+      this.#settle(message);
+      return;
+    }
+    const child = this.#children.get(id);
+    child?.receive(message);
+    if (message.kind !== "finished") return;
+    this.#children.delete(id);
+    if (child?.isProgram) this.#await(-1);
+  }
+
+  #settle(message: Extract<FromSpawner, { kind: "started" | "failed" }>): void {
+    const { id } = message;
+    const start = this.#pending.get(id);
+    if (start === undefined) return;
+    this.#pending.delete(id);
+    this.#stuckTimer.refresh();
+    this.#await(-1);
+    if (message.kind === "failed") {
+      start.reject(Object.assign(new Error(message.message), { code: message.code }));
+      return;
+    }
+    const child = new RemoteChild(start.request, message, (toChild) => this.#send({ id, ...toChild }));
+    this.#children.set(id, child);
+    if (child.isProgram) {
+      this.#await(1);
+      trackProgram(child.pid, child.exited);
+    }
+    start.resolve(child);
+  }
+
+  /** Only a parent learns an exit status, so it stays while one of its services runs. */
+  #endIfIdle(): void {
+    if (!this.isReady || this.#pending.size > 0 || this.#children.size > 0) return;
+    this.#process.kill("SIGKILL");
+    this.#end(undefined);
+  }
+
+  #end(problem: string | undefined): void {
+    if (this.#state === "ended") return;
+    const wasStuck = this.#state === "stuck";
+    this.#state = "ended";
+    for (const timer of [this.#idleTimer, this.#stuckTimer]) clearTimeout(timer);
+    this.#await(-this.#awaited);
+    this.#onEnd(wasStuck ? "it was stuck in the start of a process" : problem);
+    for (const [id, { reject }] of this.#pending)
+      reject(id >= this.#notBegunFrom ? new NotBegunError() : new SpawnerLostError());
+    for (const child of this.#children.values()) void child.lose();
+  }
+}

@@ -1,0 +1,204 @@
+// Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a node with many hands them to a helper
+// process, the spawner. A small node spawns them itself, and saves that memory. See docs/internals/spawner.md.
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { errorText } from "../../errors.ts";
+import { type Child, type ChildRequest, spawnChild } from "../child.ts";
+
+export interface Spawner {
+  readonly isReady: boolean;
+  readonly isFull: boolean;
+  /** Always settles: a spawner that is stuck is killed. */
+  start(request: ChildRequest): Promise<Child>;
+}
+
+/** `problem`: why it ended, unless it was idle. */
+export type OnSpawnerEnd = (problem: string | undefined) => void;
+
+/** Whether the process had started is unknown. */
+export class SpawnerLostError extends Error {
+  constructor() {
+    super("the node's spawner process has ended");
+  }
+}
+
+/** The spawner has ended before it got to this start. */
+export class NotBegunError extends Error {}
+
+export interface SpawnerOptions {
+  open(onEnd: OnSpawnerEnd): Spawner;
+  onProblem(text: string): void;
+  /** The spawner is used from this many running services, or programs within `BURST_MS`. */
+  readonly threshold?: number;
+}
+
+/** So many spawns take about as long as the start of a spawner. A node with fewer resources keeps none. */
+const THRESHOLD = 50;
+const BURST_MS = 5_000;
+/** After a spawner has failed. The cause, such as an upgrade or a lack of memory, is unlikely to go away sooner. */
+const RETRY_MS = 60_000;
+
+interface Caller {
+  readonly resource: string;
+  readonly signal: AbortSignal;
+}
+
+interface QueuedStart extends Caller {
+  readonly request: ChildRequest;
+  /** Takes it out of the queue, and settles it with the result. */
+  begin(result: Promise<Child>): void;
+}
+
+export class StartQueue {
+  /** How many have died or were killed. */
+  lostSpawners = 0;
+  readonly #queue = new Set<QueuedStart>();
+  /** Starts that the spawner has got, and whose callers have given up, with their resources. */
+  readonly #abandoned = new Map<Promise<void>, string>();
+  #options: SpawnerOptions | undefined;
+  #spawner: Spawner | undefined;
+  #retryAtMs = 0;
+  /** Running or queued. */
+  #services = 0;
+  #burst = { untilMs: 0, programs: 0, programsBefore: 0 };
+  #hasSpawnedThisTurn = false;
+
+  /** Without this, everything is spawned in this thread. */
+  useSpawner(options: SpawnerOptions): void {
+    this.#options = options;
+    this.#retryAtMs = 0;
+  }
+
+  /**
+   * Rejects with the system's error, with SpawnerLostError, or with the signal's reason if it aborts in the queue. A later abort does not prevent the
+   * start, so the caller must check the signal.
+   */
+  async start(request: ChildRequest, caller: Caller): Promise<Child> {
+    try {
+      return await this.#enqueue(request, caller);
+    } catch (error) {
+      if (error instanceof NotBegunError) return await this.start(request, caller);
+      throw error;
+    }
+  }
+
+  #enqueue(request: ChildRequest, { resource, signal }: Caller): Promise<Child> {
+    signal.throwIfAborted();
+    const started = new Promise<Child>((resolve, reject) => {
+      const leave = (): void => {
+        this.#queue.delete(queued);
+        signal.removeEventListener("abort", onAbort);
+      };
+      const onAbort = (): void => {
+        leave();
+        reject(signal.reason);
+      };
+      const begin = (result: Promise<Child>): void => {
+        leave();
+        resolve(result);
+      };
+      const queued = { request, resource, signal, begin };
+      this.#queue.add(queued);
+      signal.addEventListener("abort", onAbort);
+    });
+    if (request.role === "service") this.#countService(started);
+    else this.#currentBurst().programs += 1;
+    this.#dispatch();
+    return started;
+  }
+
+  /** Undefined if no aborted start of the resource can happen any more. Otherwise resolves when that is so, and their callers have seen the processes. */
+  abandonedStarts(resource: string): Promise<unknown> | undefined {
+    const own = [...this.#abandoned].filter(([, of]) => of === resource).map(([seen]) => seen);
+    return own.length === 0 ? undefined : Promise.all(own);
+  }
+
+  #countService(started: Promise<Child>): void {
+    const end = (): void => {
+      this.#services -= 1;
+    };
+    this.#services += 1;
+    started.then(({ exited }) => exited).then(end, end);
+  }
+
+  #currentBurst(): { programs: number; programsBefore: number } {
+    const [nowMs, { untilMs, programs }] = [performance.now(), this.#burst];
+    if (nowMs >= untilMs)
+      this.#burst = {
+        untilMs: nowMs + BURST_MS,
+        programs: 0,
+        programsBefore: nowMs < untilMs + BURST_MS ? programs : 0,
+      };
+    return this.#burst;
+  }
+
+  /** Opens a spawner if the load calls for one. Nothing waits for its start. */
+  #spawnerFor({ role }: ChildRequest): Spawner | undefined {
+    const options = this.#options;
+    if (options === undefined) return undefined;
+    const { programs, programsBefore } = this.#currentBurst();
+    // A service keeps the spawner alive, so a burst of programs is no reason to send one there.
+    const load = role === "service" ? this.#services : Math.max(this.#services, programs, programsBefore);
+    if (load < (options.threshold ?? THRESHOLD)) return undefined;
+    if (this.#spawner === undefined && performance.now() >= this.#retryAtMs) this.#open(options);
+    return this.#spawner?.isReady ? this.#spawner : undefined;
+  }
+
+  #open(options: SpawnerOptions): void {
+    const onEnd = (problem: string | undefined): void => {
+      this.#spawner = undefined;
+      if (problem === undefined) return;
+      this.lostSpawners += 1;
+      this.#retryAtMs = performance.now() + RETRY_MS;
+      options.onProblem(
+        `The spawner process ended (${problem}). Services keep running, and the node starts processes itself.`,
+      );
+    };
+    try {
+      this.#spawner = options.open(onEnd);
+    } catch (error) {
+      onEnd(errorText(error));
+    }
+  }
+
+  #dispatch(): void {
+    for (const next of this.#queue) {
+      const spawner = this.#spawnerFor(next.request);
+      if (spawner === undefined ? this.#hasSpawnedThisTurn : spawner.isFull) return;
+      next.begin(spawner === undefined ? this.#spawnHere(next) : this.#spawnIn(spawner, next));
+    }
+  }
+
+  /** Other work gets a turn between two. */
+  #spawnHere({ request }: QueuedStart): Promise<Child> {
+    this.#hasSpawnedThisTurn = true;
+    setImmediate(() => {
+      this.#hasSpawnedThisTurn = false;
+      this.#dispatch();
+    });
+    return spawnChild(request);
+  }
+
+  #spawnIn(spawner: Spawner, { request, resource, signal }: QueuedStart): Promise<Child> {
+    const started = spawner.start(request);
+    const onAbort = (): void => this.#abandon(resource, settled);
+    const onSettled = (): void => {
+      signal.removeEventListener("abort", onAbort);
+      this.#dispatch();
+    };
+    const settled = started.then(onSettled, onSettled);
+    signal.addEventListener("abort", onAbort);
+    return started;
+  }
+
+  #abandon(resource: string, settled: Promise<void>): void {
+    const seen = settled.then(async () => {
+      await nextTurn();
+      this.#abandoned.delete(seen);
+    });
+    this.#abandoned.set(seen, resource);
+  }
+}
+
+/** Module state, because the thread that it protects is. */
+export const resourceStarts = new StartQueue();

@@ -1,0 +1,206 @@
+// Records which resources a fault took down, and when the cluster had done all it could. Incidents are derived from these events (runtime/model/incidents/).
+//
+// A lost node costs at most two events, whatever it ran. Without a fault, nothing is recorded.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { QuorumState } from "../../../kernel/messages.ts";
+import { groupBy } from "../../../kernel/objects.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import type { RecoveryCode } from "../../../model/incidents/types.ts";
+import { Configured } from "../../../model/status/configured.ts";
+import type { ResourceStatus } from "../../../model/status/schema.ts";
+import { runToCompletion } from "../../../model/steps.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import type { OperationResult } from "../../messages.ts";
+import type { UntimedEvent } from "../../node-events.ts";
+import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
+import { activeResources, isHealthyOn, isPromotedOn } from "./history.ts";
+import type { ConfiguredNode } from "./node-states.ts";
+
+const NAMES_IN_TEXT = 5;
+
+/** The best role that a resource has in the cluster. */
+const NONE = 0;
+const STARTED = 1;
+const PROMOTED = 2;
+
+const ROLE_AFTER: Readonly<Record<string, number>> = { start: STARTED, migrate_from: STARTED, promote: PROMOTED };
+
+/** An instance that has lost a role. */
+interface Outage {
+  readonly role: number;
+  readonly node: string;
+  readonly sinceMs: number;
+}
+
+export class RecoveryLog {
+  /** Recorded as down. */
+  readonly #down = new Map<string, number>();
+  /** Stopped as planned, as for a move. They count as down if a fault follows before they run again. */
+  readonly #stopped = new Map<string, Outage>();
+  #isRecovering = false;
+  #hadQuorum = false;
+  #lacksQuorum = false;
+  /** That of the latest view with quorum. */
+  #coordinator: QuorumState["coordinator"] | undefined;
+  /** From a change of coordinator until the new one is idle: resources may be down that it has not seen stop. */
+  #isTakingOver = false;
+  /** The CIB at the last check of `#down`. */
+  #checked: Element | undefined;
+
+  clear(): void {
+    this.#down.clear();
+    this.#stopped.clear();
+    this.#isRecovering = false;
+  }
+
+  standing({ established, quorate, coordinator }: QuorumState): void {
+    if (!established) return;
+    this.#isTakingOver ||= this.#coordinator !== undefined && this.#coordinator !== coordinator;
+    if (quorate) this.#coordinator = coordinator;
+    this.#hadQuorum ||= quorate;
+    this.#lacksQuorum = this.#hadQuorum && !quorate;
+  }
+
+  /** The node was lost or fenced. `before`: the CIB that still has its history. */
+  nodeLost(node: ConfiguredNode, before: Element, context: ControllerContext): void {
+    const id = `${node.id}`;
+    const others = onlineNodes(context).filter((other) => other !== id);
+    const lost = activeResources(before, id).flatMap((resource) => {
+      const role = isPromotedOn(before, id, resource) ? PROMOTED : STARTED;
+      const isNew = role > (this.#down.get(resource) ?? NONE) && role > roleOf(before, others, resource);
+      return isNew ? [{ resource, role }] : [];
+    });
+    for (const { resource, role } of lost) this.#down.set(resource, role);
+    for (const [role, same] of groupBy(lost, (one) => one.role)) {
+      const resources = same.map(({ resource }) => resource);
+      context.report({ ...downEvent(resources, role), node: node.name });
+    }
+    this.#begin(context);
+    if (lost.length > 0 || !isOnline(before, id)) return;
+    const text = `No resource has lost its last instance with ${node.name}`;
+    context.report({ ...recoveryEvent("resources-down", [], text), node: node.name });
+  }
+
+  /** Call after the result is written. `before`: the CIB without it. */
+  result(result: OperationResult, isFault: boolean, before: Element, context: ControllerContext): void {
+    const { action, resource } = result.operation;
+    const wanted = ROLE_AFTER[action] ?? NONE;
+    if (!isFault && wanted > NONE) {
+      if (this.#isTakingOver && this.#isRecovering) this.#reportInherited(result, wanted, before, context);
+      if (wanted >= (this.#down.get(resource.id) ?? NONE)) this.#down.delete(resource.id);
+      if (wanted >= (this.#stopped.get(resource.id)?.role ?? NONE)) this.#stopped.delete(resource.id);
+    } else if (resource.class !== "stonith" && (isFault || action === "stop" || action === "demote")) {
+      const role = Math.max(roleOf(before, [`${result.node}`], resource.id), wanted);
+      const known = this.#stopped.get(resource.id)?.role ?? NONE;
+      // Of a clone, the last stop counts. A failed start continues the outage of the stop before it.
+      const isNew = role > known || (role === known && role > NONE && wanted === NONE);
+      const node = nodeName(context.config, result.node);
+      if (isNew) this.#stopped.set(resource.id, { role, node, sinceMs: context.nowMs - result.execTimeMs });
+    }
+    if (isFault || (this.#stopped.size > 0 && (this.#isRecovering || this.#lacksQuorum))) this.#begin(context);
+  }
+
+  /** The coordinator has nothing to do. */
+  idle(context: ControllerContext): void {
+    this.#stopped.clear();
+    this.#isTakingOver = false;
+    if (this.#down.size > 0 && this.#checked !== context.writer.working) this.#review(context);
+    if (!this.#isRecovering) return;
+    this.#isRecovering = false;
+    const down = [...this.#down.keys()];
+    const text = `The cluster has finished reacting${down.length === 0 ? "" : `. Still down: ${formatNames(down)}`}`;
+    context.report({
+      ...recoveryEvent("recovery-ended", down, text),
+      severity: down.length === 0 ? "info" : "warning",
+    });
+  }
+
+  /** Records a start or promotion that ends an outage which this coordinator has not seen begin. */
+  #reportInherited(result: OperationResult, role: number, before: Element, context: ControllerContext): void {
+    const { action, resource } = result.operation;
+    if (resource.class === "stonith" || action === "migrate_from" || this.#down.has(resource.id)) return;
+    if (roleOf(before, onlineNodes(context), resource.id) >= role) return;
+    const text = `${resource.id} had no ${role === PROMOTED ? "promoted" : "working"} instance when the coordinator changed, and has one now`;
+    const node = nodeName(context.config, result.node);
+    context.report({ ...recoveryEvent("resources-restored", [resource.id], text), node });
+  }
+
+  #begin(context: ControllerContext): void {
+    this.#isRecovering = true;
+    const nodes = onlineNodes(context);
+    for (const [resource, { role, node, sinceMs }] of this.#stopped) {
+      const best = Math.max(this.#down.get(resource) ?? NONE, roleOf(context.writer.working, nodes, resource));
+      if (role <= best || isUnwanted(resource, context)) continue;
+      this.#down.set(resource, role);
+      context.report({ ...downEvent([resource], role), node, durationMs: Math.round(context.nowMs - sinceMs) });
+    }
+    this.#stopped.clear();
+  }
+
+  /** Ends the outages that no start or promotion will end. */
+  #review(context: ControllerContext): void {
+    this.#checked = context.writer.working;
+    const nodes = onlineNodes(context);
+    const end = (code: RecoveryCode, text: string, applies: (resource: string, role: number) => boolean): void => {
+      const resources = [...this.#down].filter(([id, role]) => applies(id, role)).map(([id]) => id);
+      for (const resource of resources) this.#down.delete(resource);
+      if (resources.length > 0) context.report(recoveryEvent(code, resources, `${text}: ${formatNames(resources)}`));
+    };
+    end("resources-found", "Found running", (id, role) => roleOf(context.writer.working, nodes, id) >= role);
+    end("resources-disabled", "Disabled or deleted while down", (id) => isUnwanted(id, context));
+  }
+}
+
+function isOnline(cib: Element, nodeId: string): boolean {
+  return nodeState(cib, nodeId)?.attributes["in_ccm"] === "true";
+}
+
+/** Not by the status, which lags when several nodes are lost at once. */
+function onlineNodes({ config, incarnationOf }: ControllerContext): string[] {
+  return config.nodes.filter(({ id }) => incarnationOf(id) !== undefined).map(({ id }) => `${id}`);
+}
+
+function roleOf(cib: Element, nodeIds: readonly string[], resource: string): number {
+  const healthy = nodeIds.filter((id) => isHealthyOn(cib, id, resource));
+  return healthy.some((id) => isPromotedOn(cib, id, resource)) ? PROMOTED : healthy.length > 0 ? STARTED : NONE;
+}
+
+const enabled = new WeakMap<Configured, ReadonlySet<string>>();
+
+/** Disabled or deleted. */
+function isUnwanted(resource: string, context: ControllerContext): boolean {
+  const configured = runToCompletion(Configured.of(configurationOf(context)));
+  const ids = enabled.get(configured) ?? new Set(configured.tree.flatMap(enabledIds));
+  enabled.set(configured, ids);
+  const id = baseId(resource);
+  // A bundle has implicit resources, whose ids begin with its own.
+  const isOfBundle = ({ kind, id: bundle }: ResourceStatus) =>
+    kind === "bundle" && ids.has(bundle) && id.startsWith(`${bundle}-`);
+  return !ids.has(id) && !configured.tree.some(isOfBundle);
+}
+
+/** The members of a group that follow a disabled one are stopped on purpose, too. */
+function enabledIds({ id, disabled, members }: ResourceStatus): string[] {
+  if (disabled) return [];
+  const disabledAt = members.findIndex((member) => member.disabled);
+  return [id, ...members.slice(0, disabledAt < 0 ? undefined : disabledAt).flatMap(enabledIds)];
+}
+
+function downEvent(resources: readonly string[], role: number): UntimedEvent {
+  const [code, what] =
+    role === PROMOTED ? (["promoted-down", "promoted"] as const) : (["resources-down", "working"] as const);
+  const text = `${formatNames(resources)} ${resources.length === 1 ? "has" : "have"} no ${what} instance`;
+  return { ...recoveryEvent(code, resources, text), severity: "warning" };
+}
+
+function recoveryEvent(code: RecoveryCode, resources: readonly string[], text: string): UntimedEvent {
+  const [resource] = resources;
+  const about = resource === undefined ? {} : resources.length === 1 ? { resource } : { resources };
+  return { kind: "recovery", code, text, severity: "info", ...about };
+}
+
+function formatNames(resources: readonly string[]): string {
+  const more = resources.length - NAMES_IN_TEXT;
+  return `${resources.slice(0, NAMES_IN_TEXT).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}
