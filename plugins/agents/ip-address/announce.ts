@@ -1,9 +1,9 @@
-// Announces a virtual IP to its neighbours: by gratuitous ARP (`arping`), or by the kernel's unsolicited neighbour advertisement for IPv6.
+// Announces an IPv6 address to its neighbours by the kernel's unsolicited neighbour advertisement. arping.ts does the same for IPv4.
 // An address works without that, so a failure is returned as a reason, never thrown.
 
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
-import { add, readInterface, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
+import { add, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
 import { withLock } from "./lock.ts";
 
 /** Announcements per start, because any packet may be lost. */
@@ -11,34 +11,7 @@ export const BURST = 3;
 
 export interface Link {
   readonly run: Run;
-  readonly sleep: (ms: number) => Promise<void>;
   readonly device: string;
-}
-
-/**
- * Sends `count` requests per address within `withinMs`. Resolves with the reason if that fails. `arping` sends at once and then waits a second, so each
- * request has its own process, whose exit is not awaited.
- */
-export async function announceVersion4(
-  { run, sleep, device }: Link,
-  addresses: readonly Address[],
-  count: number,
-  withinMs: number,
-): Promise<string | undefined> {
-  if (addresses.length === 0) return undefined;
-  let problem: string | undefined;
-  for (let sent = 1; sent <= count && problem === undefined; sent += 1) {
-    const requests = addresses.map(async ({ local }) => {
-      const result = await tryRun(run, "arping", ["-q", "-U", "-c", "3", "-I", device, local]);
-      if ("problem" in result) problem ??= `${result.problem}. It needs arping of iputils (Debian: iputils-arping)`;
-    });
-    // Those that still run are rejected when the call ends.
-    const ended = Promise.allSettled(requests);
-    // On a busy machine arping starts slowly. The last delay begins only after a later program has finished.
-    if (sent === count) await readInterface(run, device);
-    await Promise.race([ended, sleep(withinMs / count)]);
-  }
-  return problem;
 }
 
 /** `isSource`: outgoing connections may use this address. */

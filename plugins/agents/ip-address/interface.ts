@@ -92,9 +92,14 @@ export async function tryRun(
     const { code, stdout, stderr } = await run(program, args, { allowFailure: true });
     return code === 0 ? { stdout } : { problem: `${program} failed: ${stderr.trim() || `exit code ${code}`}` };
   } catch (error) {
-    if (!isAgentError(error)) throw error;
-    return { problem: error.code === "not-installed" ? `${program} is not installed` : error.message };
+    return { problem: startProblem(program, error) };
   }
+}
+
+/** Why a program could not be run, as a clause. Rethrows an unexpected error. */
+export function startProblem(program: string, error: unknown): string {
+  if (!isAgentError(error)) throw error;
+  return error.code === "not-installed" ? `${program} is not installed` : error.message;
 }
 
 export function sysctlName(version: 4 | 6, device: string, setting: string): string {

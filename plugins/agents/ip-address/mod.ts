@@ -14,7 +14,8 @@ import {
   Type,
 } from "systole/sdk";
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
-import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
+import { addVersion6, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
+import { ARPING_PERMISSION, announceVersion4 } from "./arping.ts";
 import { clusterLinksAmong, LINK_PERMISSIONS, linkOfOtherNode, linkWarning, noteFloating } from "./cluster-link.ts";
 import { KERNEL_FILES, readFingerprint } from "./fingerprint.ts";
 import { add, find, type Interface, readInterface } from "./interface.ts";
@@ -30,8 +31,8 @@ const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
 const SPARED_KEY = "spared";
 const REPEATS = 4;
 const REPEAT_INTERVAL_MS = 1_000;
-/** Time that a monitor gives arping to send. */
-const MONITOR_ANNOUNCE_MS = 100;
+/** Soon, because the requests of a start may all be lost together. */
+const FIRST_REPEAT_MS = 200;
 /** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
 const healthyFingerprints = new Map<string, string>();
 /** By resource: how many monitors still have to repeat the announcement. */
@@ -73,7 +74,7 @@ const permissions = {
     "ip -4 route replace ...",
     "ip -6 route show dev {device}",
     "ip -6 route replace ...",
-    "arping -q -U -c 3 -I {device} *",
+    ARPING_PERMISSION,
     "sysctl -q -w net.ipv4.conf.*.promote_secondaries=1",
     "sysctl -n net.ipv6.conf.*.accept_dad",
     "sysctl -q -w net.ipv6.conf.*.ndisc_notify=1 net.ipv6.conf.*.accept_dad=0",
@@ -131,8 +132,8 @@ async function keepSource(ctx: Ctx, addresses: readonly Address[], claim: Claim)
   return await withRoutes(ctx, (found) => claimSource(ctx, found, addresses, claim));
 }
 
-function linkOf({ params, run, sleep }: Ctx): Link {
-  return { run, sleep, device: params.device };
+function linkOf({ params, run }: Ctx): Link {
+  return { run, device: params.device };
 }
 
 function version6({ params }: Ctx, all: readonly Address[], some = all): readonly Version6[] {
@@ -171,7 +172,7 @@ async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boo
   const due = isStale ? 1 + REPEATS : (repeats.get(resource) ?? 0);
   repeats.delete(resource);
   if (version4.length === 0 || (due === 0 && !(await hasFailed(4)))) return;
-  await noteAnnouncement(ctx, 4, await announceVersion4(linkOf(ctx), version4, 1, MONITOR_ANNOUNCE_MS));
+  await noteAnnouncement(ctx, 4, await announceVersion4(ctx, version4, 1, 0));
   if (due <= 1) return;
   repeats.set(resource, due - 1);
   await schedule.recheck(REPEAT_INTERVAL_MS);
@@ -249,7 +250,7 @@ export default defineResourceAgent({
         "Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface",
       default: false,
     }),
-    announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 100 }),
+    announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 0 }),
   }),
   permissions,
   timeouts: { monitor: "5s", start: "20s", stop: "20s" },
@@ -270,28 +271,38 @@ export default defineResourceAgent({
     return seen;
   },
   async start(ctx) {
-    const { params, resource, run, state } = ctx;
+    const { params, resource, run, schedule, state } = ctx;
     const { device } = params;
     const addresses = readAddresses(params.address, params.prefix);
-    const found = await readInterface(run, device);
+    // Concurrently, because clients wait for everything up to the first announcement.
+    const [found, ofOtherNode, nodes] = await Promise.all([
+      readInterface(run, device),
+      linkOfOtherNode(ctx, addresses),
+      onlineNodes(ctx),
+    ]);
     if (found === undefined) throw new AgentError("arguments", `There is no interface ${device} on this node.`);
     if (!found.up)
       throw new AgentError("generic", `Interface ${device} is down: \`ip link set ${device} up\`, or repair its link.`);
     const [link] = await clusterLinksAmong(ctx, presentOf(found, addresses));
-    const refusal = link === undefined ? await linkOfOtherNode(ctx, addresses) : linkWarning(link, ctx.node);
+    const refusal = link === undefined ? ofOtherNode : linkWarning(link, ctx.node);
     if (refusal !== undefined) throw new AgentError("not-configured", refusal);
     noteFloating(addresses);
     healthyFingerprints.delete(resource);
     const missing = addresses.filter((address) => find(found, address) === undefined);
-    await state.set(STATE_KEY, `${found.carrierChanges}|${await onlineNodes(ctx)}`);
+    const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
     for (const address of ofVersion(missing, 4)) await add(run, address, device);
-    const problem6 = await addVersion6(linkOf(ctx), version6(ctx, addresses, missing));
+    const [problem4, problem6] = await Promise.all([
+      announceVersion4(ctx, announced, BURST, params.announceFor),
+      addVersion6(linkOf(ctx), version6(ctx, addresses, missing)),
+    ]);
+    await state.set(STATE_KEY, `${found.carrierChanges}|${nodes}`);
     if (params.source) await waitUntilUsable(ctx, ofVersion(missing, 6));
     await keepSource(ctx, addresses, "start");
-    const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
     await noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined);
-    await noteAnnouncement(ctx, 4, await announceVersion4(linkOf(ctx), announced, BURST, params.announceFor));
-    if (announced.length > 0) repeats.set(resource, REPEATS);
+    await noteAnnouncement(ctx, 4, problem4);
+    if (announced.length === 0) return;
+    repeats.set(resource, REPEATS);
+    await schedule.recheck(FIRST_REPEAT_MS);
   },
   async stop(ctx) {
     const { params, resource, run } = ctx;

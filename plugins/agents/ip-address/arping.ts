@@ -1,0 +1,58 @@
+// Sends gratuitous ARP requests with `arping` of iputils.
+//
+// arping sends at once, and then waits a second before it exits. SIGINT ends that wait, with exit code 0. If the signal comes before arping is ready to send,
+// it kills the process instead, and the next attempt gets more time.
+
+import type { ByteReader, Spawn } from "systole/sdk";
+import type { Address } from "./addresses.ts";
+import { startProblem } from "./interface.ts";
+
+export const ARPING_PERMISSION = "arping -q -U -c 1 -I {device} *";
+
+/** The time of each attempt before SIGINT. An idle machine needs about 2 ms. The sum is well below the recommended timeout of a monitor. */
+const ATTEMPTS_MS = [5, 20, 80, 320, 1_280];
+/** Half of the programs that a resource may run at a time. */
+const MAX_PROCESSES = 8;
+
+interface Deps {
+  readonly params: { readonly device: string };
+  readonly sleep: (ms: number) => Promise<void>;
+  readonly spawn: Spawn;
+}
+
+async function readText(reader: ByteReader): Promise<string> {
+  const bytes = await reader.read();
+  return bytes === undefined ? "" : new TextDecoder().decode(bytes) + (await readText(reader));
+}
+
+/** Resolves with the reason if the request was not sent. */
+async function sendRequest({ params, sleep, spawn }: Deps, { local }: Address): Promise<string | undefined> {
+  for (const attemptMs of ATTEMPTS_MS) {
+    const arping = await spawn("arping", ["-q", "-U", "-c", "1", "-I", params.device, local]);
+    await Promise.all([arping.stdin.end(), sleep(attemptMs)]);
+    const [, { code, signal }] = await Promise.all([arping.kill("SIGINT"), arping.wait()]);
+    if (code === 0) return undefined;
+    if (signal === "SIGINT") continue;
+    return `arping failed: ${(await readText(arping.stderr)).trim() || (signal ?? `exit code ${code}`)}`;
+  }
+  return "arping did not start in time";
+}
+
+/** Sends `count` requests per address, spread over `withinMs`. Resolves when every arping has exited, with the reason if a request was not sent. */
+export async function announceVersion4(
+  deps: Deps,
+  addresses: readonly Address[],
+  count: number,
+  withinMs: number,
+): Promise<string | undefined> {
+  const requests = Array.from({ length: count }).flatMap((_, round) =>
+    addresses.map((address) => ({ address, delayMs: (round * withinMs) / count })),
+  );
+  const sent: Promise<string | undefined>[] = [];
+  for (const { address, delayMs } of requests) {
+    const turn = Promise.all([sent.at(-MAX_PROCESSES), delayMs > 0 && deps.sleep(delayMs)]);
+    sent.push(turn.then(() => sendRequest(deps, address)).catch((error) => startProblem("arping", error)));
+  }
+  const problem = (await Promise.all(sent)).find((one) => one !== undefined);
+  return problem && `${problem}. It needs arping of iputils (Debian: iputils-arping)`;
+}
