@@ -1,7 +1,8 @@
 // Lists, creates, deletes and tests alerts.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
-import { type AlertKind, addAlert, alertsOf, isFailuresOnly, removeAlert } from "../model/edits/alert.ts";
+import { addAlert, alertsOf, isFailuresOnly, removeAlert } from "../model/edits/alert.ts";
+import type { AlertKind } from "../model/edits/alert-kinds.ts";
 import { type Pairs, toPairs } from "./arguments.ts";
 import { checkAgents } from "./change/agent-check.ts";
 import { Change } from "./change/change.ts";

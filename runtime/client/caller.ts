@@ -24,3 +24,19 @@ function lookUp(): string {
 export function recordedWho(claimed: string, user = thisUser()): string {
   return claimed === user || claimed === "" ? user : `${user} (for ${claimed})`;
 }
+
+export interface Author {
+  /** The caller that was claimed, or else the verified user. */
+  readonly author: string;
+  /** The verified user, if another caller was claimed. */
+  readonly account?: string;
+  /** The cluster has made the change itself. No client can claim that, because a verified user has a host. */
+  readonly byCluster: boolean;
+}
+
+/** The inverse of `recordedWho`. */
+export function splitWho(who: string): Author {
+  const [, account, author] = /^([^@]*@\S*) \(for (.*)\)$/s.exec(who) ?? [];
+  if (account === undefined || author === undefined) return { author: who, byCluster: !who.includes("@") };
+  return { author, account, byCluster: false };
+}

@@ -2,29 +2,15 @@
 
 import { type Stats, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { Compile } from "typebox/schema";
 import { isRecord } from "../kernel/objects.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from "../os/errors.ts";
-import { groupName } from "../os/system-names.ts";
+import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
-import { isParams } from "../protocol/control/request-line.ts";
-import {
-  API,
-  API_LIMITS,
-  API_VERSION,
-  type ApiMethod,
-  type ApiParams,
-  type ApiResult,
-  type Hello,
-  helloSchema,
-  type Push,
-  pushSchema,
-  REFUSAL_ID,
-  replyLineSchema,
-} from "../protocol/control/schema.ts";
-import { narrow, shapeOf } from "../protocol/control/shape.ts";
+import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
 import { thisUser } from "./caller.ts";
+import { isLine, isResult, knownPartOf } from "./responses/check.ts";
+import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 
 /** A busy node responds within this; a hung one never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
@@ -131,29 +117,6 @@ interface PendingRequest {
   readonly reject: (error: SystoleError) => void;
 }
 
-const checkHello = lazy(() => Compile(helloSchema));
-const checkReply = lazy(() => Compile(replyLineSchema));
-const pushShape = lazy(() => shapeOf(pushSchema));
-const checkPush = lazy(() => Compile(pushSchema));
-
-function lazy<T>(make: () => T): () => T {
-  let cachedValue: T | undefined;
-  return () => {
-    cachedValue ??= make();
-    return cachedValue;
-  };
-}
-
-const resultValidators = new Map<ApiMethod, { Check(value: unknown): boolean }>();
-
-function resultValidator(method: ApiMethod): { Check(value: unknown): boolean } {
-  const known = resultValidators.get(method);
-  if (known !== undefined) return known;
-  const cachedValue = Compile(API[method].result);
-  resultValidators.set(method, cachedValue);
-  return cachedValue;
-}
-
 class SocketConnection implements Connection {
   hello: Hello = { push: "hello", api: 0, version: "", cluster: "", node: "", pid: 0, startedEpochMs: 0 };
   readonly closed: Promise<string>;
@@ -227,16 +190,18 @@ class SocketConnection implements Connection {
         options.signal?.removeEventListener("abort", onAbort);
         this.#pending.delete(id);
       };
-      const validator = resultValidator(method);
       this.#pending.set(id, {
         method,
-        reject: (error) => fail(this.#withUpgradeHint(error, method, params)),
+        reject: (error) => {
+          done();
+          if (this.#mayBeTooOld(error, method)) this.#withUpgradeHint(error, method, params).then(reject, reject);
+          else reject(error);
+        },
         resolve: (result) => {
           done();
-          if (isResult(validator, result)) return resolve(result);
-          // A newer node may send members that this release does not know.
-          const known = narrow(shapeOf(API[method].result), result);
-          if (isResult(validator, known)) resolve(known);
+          if (isResult(method, result)) return resolve(result);
+          const known = knownPartOf(method, result);
+          if (isResult(method, known)) resolve(known);
           else {
             const text = `The node's answer to "${method}" is not what this release of Systole understands. Use the "systole" of the node's release (${this.hello.version}).`;
             reject(new SystoleError("reply-invalid", text));
@@ -248,20 +213,20 @@ class SocketConnection implements Connection {
       const level = this.hello.featureLevel === undefined ? {} : { featureLevel: FEATURE_LEVEL };
       writeLine(this.#socket, { id, method, params, ...level }, this.#pending.size > 1);
     });
+  }
 
-    function isResult(validator: { Check(value: unknown): boolean }, value: unknown): value is ApiResult<Method> {
-      return validator.Check(value);
-    }
+  #mayBeTooOld({ code, message }: SystoleError, method: ApiMethod): boolean {
+    const isRejected =
+      code === "request-unknown" ||
+      (code === "request-invalid" && message.startsWith(`The request "${method}" is not valid`));
+    return isRejected && (this.hello.featureLevel ?? 0) < FEATURE_LEVEL;
   }
 
   /** When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake. */
-  #withUpgradeHint(error: SystoleError, method: ApiMethod, params: unknown): SystoleError {
-    const { node, featureLevel = 0 } = this.hello;
-    const isRejected =
-      error.code === "request-unknown" ||
-      (error.code === "request-invalid" && error.message.startsWith(`The request "${method}" is not valid`));
-    if (!isRejected || featureLevel >= FEATURE_LEVEL || !isParams(method, params)) return error;
-    const text = `Node ${node} runs an older release of Systole, which cannot do this (request "${method}"). Upgrade and restart the node first.`;
+  async #withUpgradeHint(error: SystoleError, method: ApiMethod, params: unknown): Promise<SystoleError> {
+    const { isParams } = await import("../protocol/control/request-line.ts");
+    if (!isParams(method, params)) return error;
+    const text = `Node ${this.hello.node} runs an older release of Systole, which cannot do this (request "${method}"). Upgrade and restart the node first.`;
     return new SystoleError("node-too-old", text);
   }
 
@@ -296,7 +261,7 @@ class SocketConnection implements Connection {
       this.#protocolError();
       return;
     }
-    if (checkReply().Check(message)) {
+    if (isLine("reply", message)) {
       const request = this.#pending.get(message.id);
       if (message.id === REFUSAL_ID && "error" in message) this.#refused(message.error);
       if (request === undefined) return;
@@ -305,12 +270,12 @@ class SocketConnection implements Connection {
         const code = isErrorCode(message.error.code) ? message.error.code : "reply-invalid";
         request.reject(new SystoleError(code, message.error.message));
       }
-    } else if (checkHello().Check(message)) {
+    } else if (isLine("hello", message)) {
       this.hello = message;
       this.#onHello?.(message);
     } else if (this.hello.api === API_VERSION && isRecord(message) && "push" in message) {
-      const known = narrow(pushShape(), message);
-      if (checkPush().Check(known)) for (const onPush of this.#subscribers) onPush(known);
+      const known = knownPartOf("push", message);
+      if (isLine("push", known)) for (const onPush of this.#subscribers) onPush(known);
     } else this.#protocolError();
   }
 

@@ -63,9 +63,9 @@ function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
   const unclean = status.nodes.filter(({ name, state }) => state === "unclean" && fenced.has(name));
   return [
     ...(quorate ? (primary ? [] : [`Nothing is started yet. ${reason}`]) : [reason]),
-    ...unclean.map(
-      (node) =>
-        failedFences({ ...status, nodes: [node] })[0] ?? `"systole status" shows how the fencing of ${node.name} goes.`,
-    ),
+    ...unclean.flatMap((node) => {
+      const progress = quorate ? `"systole status" shows how the fencing of ${node.name} goes.` : [];
+      return failedFences({ ...status, nodes: [node] })[0] ?? progress;
+    }),
   ];
 }

@@ -7,6 +7,7 @@ import { thisUser } from "./caller.ts";
 import { checkArguments } from "./check-arguments.ts";
 import * as document from "./cib/document.ts";
 import * as history from "./cib/history.ts";
+import { undoChange } from "./cib/undo.ts";
 import { startCluster } from "./cluster/start.ts";
 import { stopCluster } from "./cluster/stop.ts";
 import * as configFile from "./config/file.ts";
@@ -15,6 +16,7 @@ import { type Connection, connectApi } from "./connection.ts";
 import * as constraints from "./constraints.ts";
 import { checkHealth } from "./diagnostics/doctor.ts";
 import { queryEvents } from "./diagnostics/events.ts";
+import { listIncidents, readIncident } from "./diagnostics/incidents.ts";
 import { checkStatus, watchStatus } from "./diagnostics/status.ts";
 import { explainResource } from "./explain.ts";
 import * as devices from "./fence-devices.ts";
@@ -37,7 +39,9 @@ import { createSession, type Session } from "./session.ts";
 import { SIGNATURES } from "./signatures.ts";
 import * as tags from "./tags.ts";
 import * as tickets from "./tickets.ts";
+import { whatIf } from "./what-if/what-if.ts";
 
+export type { Incident } from "../model/incidents/types.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
@@ -51,6 +55,8 @@ export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
 export type { CreateOptions } from "./resources/create.ts";
 export type { UpdateOptions } from "./resources/update.ts";
+export type { NodeLoss, WhatIfReport } from "./what-if/types.ts";
+export type { WhatIfOptions } from "./what-if/what-if.ts";
 
 export interface ConnectOptions {
   /** The node's control socket. Default: `SYSTOLE_SOCKET`, or else the standard path. */
@@ -185,6 +191,9 @@ function nodeOperations(session: Session) {
       checkStatus: checkStatus.bind(null, session),
       watchStatus: watchStatus.bind(null, session),
       events: queryEvents.bind(null, session),
+      whatIf: whatIf.bind(null, session),
+      incidents: listIncidents.bind(null, session),
+      incident: readIncident.bind(null, session),
     },
   };
 }
@@ -210,7 +219,7 @@ function configurationOperations(session: Session) {
       acceptLoss: document.acceptLoss.bind(null, session),
       history: history.readHistory.bind(null, session),
       readChange: history.readChange.bind(null, session),
-      undo: history.undoChange.bind(null, session),
+      undo: undoChange.bind(null, session),
     },
     config: {
       export: configFile.exportConfiguration.bind(null, session),

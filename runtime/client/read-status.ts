@@ -3,7 +3,6 @@
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { hasCode } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
-import { statusOfReport } from "./status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
 /** Has no events: `subscribe` delivers those. */
@@ -13,6 +12,7 @@ export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEO
   } catch (error) {
     if (!hasCode(error, "node-too-old")) throw error;
     // After a package upgrade, the node of the previous release is still running.
+    const { statusOfReport } = await import("./status-of-report.ts");
     return statusOfReport(await connection.call("status", {}, { timeoutMs }));
   }
 }

@@ -11,7 +11,7 @@ import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
 import { awaitedAtStart } from "./start-wait.ts";
 
 /** A link counts as lost when it has been silent this much longer than another link to the same peer. */
-const LOST_LINK_MS = 5_000;
+export const LOST_LINK_MS = 5_000;
 
 /** The report has no events: they come from `subscribe`. */
 export function statusOfReport(report: StatusReport, events: readonly StatusEvent[] = []): ClusterStatus {

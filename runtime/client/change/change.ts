@@ -5,6 +5,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { aboveMeasuredSize } from "../../model/capacity.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
@@ -15,7 +16,7 @@ import { commit, commitError } from "./commit.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { checkRemovals } from "./removals.ts";
-import type { Applied, ApplyOptions, Draft, Preview, PreviewOptions } from "./types.ts";
+import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
@@ -30,8 +31,10 @@ export interface ChangeSpec {
   readonly check?: Check | undefined;
   /** What `settled` requires besides the completion of the planned actions. Gets the CIB before the change. */
   readonly goal?: (cib: Element) => Goal | undefined;
-  /** A step that `apply` runs first, and `preview` leaves out. */
-  readonly prepare?: (options: ApplyOptions) => Promise<void>;
+  /** A step that `apply` runs first, and `preview` leaves out. It applies its own change with `applyStep`. */
+  readonly prepare?: (options: ApplyOptions, applyStep: (step: Change) => Promise<Applied>) => Promise<void>;
+  /** The change that `prepare` applies, so that `review` can show what it interrupts. */
+  readonly step?: Change;
   /** Ties the change to this CIB: after another change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
   /** Known before the change is computed. */
@@ -72,7 +75,8 @@ export class Change {
     if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);
     const checked = (await check?.(cib, edited.cib)) ?? [];
     const removals = checkRemovals(cib, edited.cib, forceRemoval);
-    return { ...draft, after: edited.cib, warnings: [...warnings, ...checked, ...removals] };
+    const size = aboveMeasuredSize(edited.cib, cib);
+    return { ...draft, after: edited.cib, warnings: [...warnings, ...checked, ...removals, ...(size ? [size] : [])] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */
@@ -80,11 +84,22 @@ export class Change {
     const draft = await this.draft();
     const { before, after } = draft;
     const veto = await previewVeto(this.#session, before, after, options, this.#spec.goal?.(before));
-    const { diffConfigurations, planChange, requireValid } = await import("./plan.ts");
+    const { diffConfigurations, planChange, reelectionWarnings, requireValid } = await import("./plan.ts");
     requireValid(after);
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, plan.actions);
-    return { ...draft, ...plan, diff: diffConfigurations(before, after), interruptions, ...given({ veto }) };
+    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions)];
+    return { ...draft, ...plan, warnings, diff: diffConfigurations(before, after), interruptions, ...given({ veto }) };
+  }
+
+  /** The preview with the risks of the change, and the approval that ties `applyApproved` to it. Changes nothing. */
+  async review(options: PreviewOptions = {}): Promise<ReviewedPreview> {
+    const { step, goal, edit } = this.#spec;
+    const preview = await this.preview(options);
+    const first = await step?.review(options);
+    const { reviewAfterStep, reviewOf } = await import("./approval.ts");
+    const alone = reviewOf(preview, goal?.(preview.before));
+    return first === undefined ? alone : reviewAfterStep(first, alone, edit);
   }
 
   /**
@@ -92,11 +107,37 @@ export class Change {
    * @throws SystoleError if it is refused; with the code `unknown` if it may or may not have been committed
    */
   async apply(options: ApplyOptions = {}): Promise<Applied> {
-    const { prepare, base, goal, force } = this.#spec;
+    await this.#spec.prepare?.(options, (step) => step.apply(options));
+    return this.#commit(options);
+  }
+
+  /**
+   * Like `apply`, but only as it was reviewed.
+   * @throws SystoleError `stale` after another change of the configuration, or if it would now do more harm
+   */
+  async applyApproved(approval: Approval, options: ApplyOptions = {}): Promise<Applied> {
+    const { requireApproved, withStepNote } = await import("./approval.ts");
+    const { prepare, goal } = this.#spec;
+    let step: Applied | undefined;
+    const check = (draft: Draft) =>
+      requireApproved(this.#session, { ...approval, ...given({ base: step?.version }) }, draft, goal?.(draft.before));
+    if (prepare !== undefined) await check(await this.draft());
+    await prepare?.(options, async (change) => {
+      step = await change.applyApproved(approval, options);
+      return step;
+    });
+    return this.#commit(options, check).catch((error: unknown) => {
+      throw withStepNote(error, step);
+    });
+  }
+
+  /** The coordinator accepts a draft only on its own base, so what `check` has seen cannot change before the commit. */
+  async #commit(options: ApplyOptions, check?: (draft: Draft) => Promise<void>): Promise<Applied> {
+    const { base, goal, force } = this.#spec;
     const confirm = this.#confirmer(options);
-    await prepare?.(options);
     for (let attempt = 1; ; attempt += 1) {
       const draft = await this.draft();
+      await check?.(draft);
       if (draft.edits.length === 0) return this.#unchanged(draft);
       await confirm?.(draft);
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.

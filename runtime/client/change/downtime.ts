@@ -37,14 +37,16 @@ export async function estimateDowntime(
         .flatMap(({ durationMs }) => durationMs ?? [])
         .slice(-SAMPLES);
     const [stops, starts] = [last("stop-done"), last("start-done")];
-    const [stop, start] = [median(stops), median(starts)];
+    const [stop, start] = [recentMedian(stops), recentMedian(starts)];
     if (stop === undefined || start === undefined) return [];
     return [{ resource, durationMs: Math.round(stop + start), stops: stops.length, starts: starts.length }];
   });
 }
 
-function median(values: readonly number[]): number | undefined {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
+/** The median of the last few values. */
+export function recentMedian(values: readonly number[]): number | undefined {
+  const recent = values.slice(-SAMPLES).sort((a, b) => a - b);
+  return recent[Math.floor(recent.length / 2)];
 }
 
 /** "web: about 3 s of downtime (estimate)." */

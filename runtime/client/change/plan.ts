@@ -1,9 +1,11 @@
 // Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not attributed to the change.
 
+import { runTransition } from "../../compat/simulate/run-transition.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
@@ -20,6 +22,13 @@ const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
 
 export function scheduleNow(cib: Element): Schedule {
   return schedule(cib, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone });
+}
+
+/** The CIB once the cluster has carried out its plan without a failure. */
+export function settledCib(cib: Element): Element {
+  const options = { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex };
+  const rules = { knows: () => true, failures: [], startFailureFatal: true, createNodes: false };
+  return runTransition(cib, scheduleNow(cib).graph, { ...options, ...rules }).cib;
 }
 
 export function planChange(before: Element, after: Element): Plan {
@@ -43,6 +52,20 @@ export function disruptions(before: Element, after: Element): PlannedAction[] {
   return planChange(before, after).actions.filter(
     ({ verb, subject }) => (INTERRUPTS.test(verb) || verb === "Migrate") && !isDevice(subject),
   );
+}
+
+/** A plan keeps the promotion scores, but an agent sets them again when its instance restarts. */
+export function reelectionWarnings(actions: readonly PlannedAction[]): string[] {
+  const restarts = actions.filter(({ verb, detail }) => verb === "Restart" && detail.startsWith("Promoted "));
+  return [...new Set(restarts.map(({ subject }) => baseId(subject)))].map(
+    (id) =>
+      `The primary of ${id} restarts. Another instance may be promoted instead; what runs with the primary then moves there.`,
+  );
+}
+
+/** Whether the action is wanted, but cannot run. */
+export function isBlocked({ reason = "" }: PlannedAction): boolean {
+  return /\bblocked\)?$/.test(reason);
 }
 
 /** The resources that these actions interrupt, and the nodes that they fence. */

@@ -78,6 +78,29 @@ export interface Preview extends Draft, Plan {
   readonly veto?: SystoleError;
 }
 
+/** An outcome of a change that its author may not expect. */
+export interface Risk {
+  readonly code: "fencing-lost" | "not-moved" | "not-stopped" | "not-running" | "not-promoted";
+  /** The resources or nodes that it concerns. */
+  readonly subjects: readonly string[];
+  readonly text: string;
+}
+
+/** The version of a configuration. The status may differ. */
+export type Base = Pick<CibVersion, "adminEpoch" | "epoch">;
+
+/** What an operator has seen of a change. It survives JSON. */
+export interface Approval {
+  readonly base: Base;
+  /** An opaque key for each interruption and each risk. */
+  readonly harms: readonly string[];
+}
+
+export interface ReviewedPreview extends Preview {
+  readonly risks: readonly Risk[];
+  readonly approval: Approval;
+}
+
 export interface Applied extends CibPair, Pick<EditPlan, "summary" | "notes">, Pick<Plan, "deferred"> {
   /** False if the configuration was already as requested. */
   readonly changed: boolean;

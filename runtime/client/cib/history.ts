@@ -1,15 +1,12 @@
-// Reads the history of the configuration, and undoes changes.
+// Reads the history of the configuration.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
-import type { CibVersion } from "../../kernel/messages.ts";
-import { undoEdits } from "../../model/edits/undo.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
-import { Change } from "../change/change.ts";
+import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
-import type { Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 export type HistoryEntry = ApiResult<"cib-history">["changes"][number];
@@ -26,7 +23,7 @@ export async function readDocument(connection: Connection, number: number): Prom
 }
 
 /** The CIB as it was at an earlier version; undefined where the history does not reach back to it. */
-export async function readDocumentOfVersion(connection: Connection, base: CibVersion): Promise<Element | undefined> {
+export async function readDocumentOfVersion(connection: Connection, base: Base): Promise<Element | undefined> {
   const changes = await readHistory(connection);
   const next = changes.find(
     ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
@@ -36,11 +33,7 @@ export async function readDocumentOfVersion(connection: Connection, base: CibVer
 }
 
 /** Whether nothing but the cluster's own records has changed since that version. False where the history does not reach back to it. */
-export async function onlyRecordsChangedSince(
-  connection: Connection,
-  base: CibVersion,
-  now: Element,
-): Promise<boolean> {
+export async function onlyRecordsChangedSince(connection: Connection, base: Base, now: Element): Promise<boolean> {
   const then = await readDocumentOfVersion(connection, base);
   return then !== undefined && differsOnlyInRecords(then, now);
 }
@@ -58,16 +51,4 @@ export async function readChange(
     throw refused("not-found", `There is no change ${number} in the history. ${known}: see "systole cib history".`);
   }
   return { entry, before: await readDocument(connection, number - 1), after: await readDocument(connection, number) };
-}
-
-export async function undoChange(session: Session, number: number): Promise<Change> {
-  const { entry, before, after } = await readChange(session, number);
-  return new Change(session, {
-    edit: (now) => {
-      const plan = orThrow(undoEdits(number, { before, after, now }));
-      return plan.edits.length === 0 ? plan : { ...plan, summary: `undo of change ${number}: ${entry.why}` };
-    },
-    // The cluster has accepted the earlier configuration before.
-    force: true,
-  });
 }

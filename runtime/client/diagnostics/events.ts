@@ -10,7 +10,7 @@ import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";
 
 /** The node waits at most half of this for its peers. */
-const TIMEOUT_MS = 15_000;
+export const EVENTS_TIMEOUT_MS = 15_000;
 
 export interface EventQuery {
   /** Includes the members of a group or clone. */
@@ -37,7 +37,7 @@ export async function queryEvents(connection: Connection, query: EventQuery = {}
     ...given({ resources, node, text }),
     limit: Math.min(limit, MAX_EVENTS),
   };
-  const found = await connection.call("events", filter, { timeoutMs: TIMEOUT_MS });
+  const found = await connection.call("events", filter, { timeoutMs: EVENTS_TIMEOUT_MS });
   // A deleted resource may still have events, so an unknown name is an error only without any.
   if (place !== undefined && found.events.length === 0) orThrow(place);
   return found;

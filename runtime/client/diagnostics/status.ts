@@ -7,7 +7,6 @@ import { SystoleError } from "../../os/errors.ts";
 import type { Push } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
-import { statusOfReport } from "../status-of-report.ts";
 import { watch } from "../watch.ts";
 
 const RECENT_EVENTS = 20;
@@ -71,6 +70,7 @@ export async function checkStatus(connection: Connection): Promise<StatusCheck> 
   if (findings[0]?.level === 2 || silentSlots(status).length === 0) return { status, findings };
   // The whole CIB and the scheduler are costly, and most checks need neither.
   const { dueReplicas } = await import("./due-replicas.ts");
+  const { statusOfReport } = await import("../status-of-report.ts");
   const report = await connection.call("status", {}, { timeoutMs: CHECK_TIMEOUT_MS });
   const current = statusOfReport(report);
   return { status: current, findings: [...findingsOf(current), ...dueReplicas(report.cib, current)] };

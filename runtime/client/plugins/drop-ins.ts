@@ -3,7 +3,6 @@
 import { given } from "../../kernel/objects.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../../os/errors.ts";
-import { digestOf } from "../../plugin-host/bundling.ts";
 import type { Connection } from "../connection.ts";
 import type { SignedBundle } from "./bundle.ts";
 
@@ -44,5 +43,6 @@ export async function fetchDropIn(connection: Connection, { file, state, text }:
     { timeoutMs: LIST_TIMEOUT_MS },
   );
   const bytes = Uint8Array.from(Buffer.from(found.bytes, "base64"));
+  const { digestOf } = await import("../../plugin-host/bundling.ts");
   return { bundle: { bytes, sha512: digestOf(bytes), source, ...given({ version }) }, signatures };
 }

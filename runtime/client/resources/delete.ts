@@ -52,11 +52,12 @@ export async function deleteResources(
   const deletion: Change = new Change(session, {
     edit,
     forceRemoval,
-    prepare: async (applyOptions) => {
+    step: stop,
+    prepare: async (applyOptions, applyStep) => {
       // A deletion that is refused must stop nothing.
       await deletion.draft();
       if (applyOptions.signal?.aborted) throw refused("interrupted", "Cancelled. Nothing was changed.");
-      const { changed, summary, settled } = await stop.apply(applyOptions);
+      const { changed, summary, settled } = await applyStep(stop);
       if (changed) applyOptions.onProgress?.({ kind: "step", text: summary });
       await settled(applyOptions);
     },

@@ -15,7 +15,7 @@ import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "..
 import { readResourcePattern } from "../../model/values/pattern.ts";
 import { onFailOf, operationConfig, operationMeta } from "../../services/scheduler/action/operation-meta.ts";
 import { ruleInput } from "../../services/scheduler/state/attributes.ts";
-import { type Cluster, OnFail, type Resource } from "../../services/scheduler/state/state.ts";
+import { type Cluster, OnFail } from "../../services/scheduler/state/state.ts";
 
 type Values = Readonly<Record<string, string>>;
 
@@ -104,7 +104,6 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
   const { cluster, status } = readings;
   const input = ruleInput(cluster);
   const state = findStatus(status.resources, id);
-  const scheduled = cluster.resourcesById.get(id)?.[0] ?? cluster.resourcesById.get(`${id}:0`)?.[0];
   return {
     id,
     kind: state?.kind ?? config.name,
@@ -114,7 +113,7 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
       [...meta].filter(([name]) => name !== "description" && !Object.hasOwn(config.attributes, name)),
     ),
     utilization: Object.fromEntries(valuesOf(config, "utilization", input)),
-    operations: config.name === "primitive" && scheduled !== undefined ? operationsOf(cluster, scheduled) : [],
+    operations: config.name === "primitive" ? operationsOf(cluster, id) : [],
     members: children.map((member) => configurationOf(member, readings)),
   };
 }
@@ -132,10 +131,12 @@ const ON_FAIL: Readonly<Record<OnFail, string>> = {
   [OnFail.Fence]: "fence",
 };
 
-/** Start and stop are called whether they are configured or not. */
-function operationsOf(cluster: Cluster, resource: Resource): OperationDetails[] {
-  const configured = resource.operations.filter(({ name }) => name !== "start" && name !== "stop");
-  const all = [...["start", "stop"].map((name) => ({ name, intervalMs: 0 })), ...configured];
+/** Of a primitive. `implicit`: the operations that are called whether they are configured or not. */
+export function operationsOf(cluster: Cluster, id: string, implicit = ["start", "stop"]): OperationDetails[] {
+  const resource = cluster.resourcesById.get(id)?.[0] ?? cluster.resourcesById.get(`${id}:0`)?.[0];
+  if (resource === undefined) return [];
+  const configured = resource.operations.filter(({ name = "" }) => !implicit.includes(name));
+  const all = [...implicit.map((name) => ({ name, intervalMs: 0 })), ...configured];
   return all.map(({ name = "", intervalMs }) => {
     const config = operationConfig(resource, name, intervalMs);
     const effective = Object.fromEntries(operationMeta(cluster, resource, undefined, name, intervalMs, config));

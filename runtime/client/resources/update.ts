@@ -92,10 +92,11 @@ export function uncloneResource(session: Session, id: string): Change {
   });
   const unclone: Change = new Change(session, {
     edit: (cib) => uncloneEdits(cib, id),
-    prepare: async (options) => {
+    step: shrink,
+    prepare: async (options, applyStep) => {
       // A change that is refused must stop nothing.
       await unclone.draft();
-      const { changed, settled } = await shrink.apply(options);
+      const { changed, settled } = await applyStep(shrink);
       if (changed) await settled(options);
     },
   });

@@ -132,9 +132,29 @@ export function reachedText(goal: Goal, now: Snapshot): string {
       const { resource, node, place } = goal;
       if (isMoveDeferred(goal, now)) return `"${resource}" is stopped. The move counts when it is started again.`;
       if (place === "promoted") return `"${resource}" is promoted on ${node} now.`;
+      if (goal.promoted) {
+        const primaries = namedBy(goal, now).flatMap((id) => primariesOf(now, id));
+        return `"${resource}" is promoted on ${nodesText(primaries)} now.`;
+      }
       return `"${resource}" runs on ${place === "absent" ? where : node} now.`;
     }
   }
+}
+
+/** Sentences on the primaries that have changed, unless the goal is about that. */
+export function newPrimaries(goal: Goal, ids: readonly string[], before: Snapshot, now: Snapshot): string[] {
+  const isSideEffect =
+    goal.kind === "settled" || goal.kind === "restarted" || (goal.kind === "moved" && !goal.promoted);
+  return (isSideEffect ? ids : []).flatMap((id) => {
+    const [old, present] = [before, now].map((at) => nodesText(primariesOf(at, id)));
+    return old === "" || present === "" || old === present
+      ? []
+      : `${id} is promoted on ${present}, no longer on ${old}.`;
+  });
+}
+
+function primariesOf(snapshot: Snapshot, id: string): Activity[] {
+  return snapshot.running(id).filter(({ role }) => role === "Promoted");
 }
 
 export function otherwiseText(goal: Goal): string {
@@ -155,5 +175,6 @@ export const UNFINISHED: Readonly<Record<Goal["kind"], ErrorCode>> = {
 };
 
 function nodesText(activities: readonly Activity[]): string {
-  return [...new Set(activities.map(({ node }) => node))].sort().join(" and ");
+  const names = [...new Set(activities.map(({ node }) => node))].sort();
+  return [...(names.length > 1 ? [names.slice(0, -1).join(", ")] : []), ...names.slice(-1)].join(" and ");
 }

@@ -14,7 +14,16 @@ import type { CibPair } from "../change/types.ts";
 import { whyLines } from "../explain.ts";
 import { failedFences } from "../status-of-report.ts";
 import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
-import { type Goal, namedBy, otherwiseText, type Problem, reachedText, UNFINISHED, unmet } from "./goal.ts";
+import {
+  type Goal,
+  namedBy,
+  newPrimaries,
+  otherwiseText,
+  type Problem,
+  reachedText,
+  UNFINISHED,
+  unmet,
+} from "./goal.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -127,7 +136,8 @@ export class Verdict {
       this.#notices.push(
         `Warning: to recover from the failed reload, the cluster has restarted ${restarted.join(", ")}.`,
       );
-    return { state: "reached", text: reachedText(this.#goal, now) };
+    const primaries = newPrimaries(this.#goal, this.#scope.judged, this.#before, now);
+    return { state: "reached", text: [reachedText(this.#goal, now), ...primaries].join(" ") };
   }
 
   #busy(text: string): Result {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { planChange, reelectionWarnings } from "../../../runtime/client/change/plan.ts";
 import type { Goal } from "../../../runtime/client/wait/goal.ts";
 import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
 import { Verdict } from "../../../runtime/client/wait/verdict.ts";
@@ -212,3 +213,19 @@ for (const type of ["ping", "dummy"]) {
     expect(restart(true), "reached", /Waiting for .*pingd/);
   });
 }
+
+test("the restart of a primary warns of a new election, and its result names another primary", () => {
+  const cluster = new FaultyCluster(promotable());
+  const score = (id: number, value: string) => cluster.input(id, { type: "attribute", name: "master-db", value });
+  score(1, "10");
+  score(2, "5");
+  cluster.run(SETTLE_MS);
+  const restart = (cib: Element) => restartEdits(cib, "dbs", `${cluster.nowMs}`);
+  const goal: Goal = { kind: "restarted", resources: ["dbs"] };
+  const { before, after } = change(cluster, restart);
+  assert.equal(reelectionWarnings(planChange(before, after).actions).length, 1);
+  cluster.run(SETTLE_MS);
+  assert.doesNotMatch(wait(cluster, restart, goal).text, /no longer/);
+  cluster.after(1, () => score(2, "20"));
+  expect(wait(cluster, restart, goal), "reached", /db is promoted on n2, no longer on n1/);
+});

@@ -1,0 +1,116 @@
+// Ties a change to its preview: to the configuration that the operator has seen, and to the harm that they have accepted.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
+import { orThrow, refused, SystoleError } from "../../os/errors.ts";
+import type { PlannedAction } from "../../services/scheduler/result.ts";
+import { onlyRecordsChangedSince } from "../cib/history.ts";
+import type { Connection } from "../connection.ts";
+import type { VersionedCib } from "../session.ts";
+import type { Goal } from "../wait/goal.ts";
+import { interruptedBy, planChange, settledCib } from "./plan.ts";
+import { risksOf } from "./risks.ts";
+import type { Applied, Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
+
+export interface Harm {
+  readonly key: string;
+  readonly text: string;
+}
+
+export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPreview {
+  const risks = risksOf(preview, goal);
+  const actions = uniqueBy(preview.actions, actionText);
+  const { adminEpoch, epoch } = preview.version;
+  const harms = harmsOf(preview, risks).map(({ key }) => key);
+  return { ...preview, actions, risks, approval: { base: { adminEpoch, epoch }, harms } };
+}
+
+/** The review of a change that follows the step `first`. It is planned again, from the state that the step leaves. */
+export function reviewAfterStep(
+  first: ReviewedPreview,
+  alone: ReviewedPreview,
+  edit: (cib: Element) => EditResult,
+): ReviewedPreview {
+  if (first.edits.length === 0) return { ...alone, ...combined(first, alone) };
+  const between = settledCib(first.after);
+  const edited = applyEdits(between, orThrow(edit(between)).edits);
+  if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
+  const { actions } = planChange(between, edited.cib);
+  const risks = risksOf({ before: alone.before, after: edited.cib });
+  // What the step stops or demotes may come back with the change.
+  const lasting = first.risks.filter(({ code }) => code !== "not-running" && code !== "not-promoted");
+  return { ...alone, ...combined({ ...first, risks: lasting }, { ...alone, actions, risks }) };
+}
+
+function combined(first: ReviewedPreview, second: ReviewedPreview) {
+  const risks = uniqueBy([...first.risks, ...second.risks], ({ code, subjects }) => `${code} ${subjects}`);
+  const actions = uniqueBy([...first.actions, ...second.actions], actionText);
+  const interruptions = uniqueBy([...first.interruptions, ...second.interruptions], ({ resource }) => resource);
+  const shown = harmsOf({ before: second.before, actions }, risks).map(({ key }) => key);
+  // Before the step, the change is also checked alone.
+  const harms = [...new Set([...first.approval.harms, ...second.approval.harms, ...shown])];
+  return { ...given({ veto: first.veto }), actions, interruptions, risks, approval: { ...second.approval, harms } };
+}
+
+/** @throws SystoleError `stale` */
+export async function requireApproved(
+  connection: Connection,
+  { base, harms }: Approval,
+  draft: Draft,
+  goal: Goal | undefined,
+): Promise<void> {
+  await requireBase(connection, base, { version: draft.version, cib: draft.before });
+  requireNoNewHarm(harms, harmsOf({ ...draft, ...planChange(draft.before, draft.after) }, risksOf(draft, goal)));
+}
+
+/** The cluster's own records may have changed. @throws SystoleError `stale` */
+export async function requireBase(connection: Connection, base: Base, { version, cib }: VersionedCib): Promise<void> {
+  if (version.adminEpoch === base.adminEpoch && version.epoch === base.epoch) return;
+  if (await onlyRecordsChangedSince(connection, base, cib)) return;
+  const text = `Not applied: the configuration has changed from version ${base.adminEpoch}.${base.epoch} to ${version.adminEpoch}.${version.epoch} meanwhile.`;
+  throw refused("stale", text);
+}
+
+/** @throws SystoleError `stale` */
+export function requireNoNewHarm(accepted: readonly string[], harms: readonly Harm[]): void {
+  const known = new Set(accepted);
+  const added = new Set(harms.flatMap(({ key, text }) => (known.has(key) ? [] : text)));
+  if (added.size === 0) return;
+  throw refused("stale", "Not applied: the cluster's state has changed, and the preview did not show this:", [
+    ...added,
+  ]);
+}
+
+export function harmsOf({ before, actions }: Pick<Preview, "before" | "actions">, risks: readonly Risk[] = []): Harm[] {
+  return [
+    ...actions
+      .filter((action) => interrupts(before, action))
+      .map((action) => ({ key: actionText(action), text: actionText(action) })),
+    ...risks.flatMap(({ code, subjects, text }) => subjects.map((subject) => ({ key: `${code} ${subject}`, text }))),
+  ];
+}
+
+/** Whether the users of a service notice it. A fence device has none. */
+export function interrupts(cib: Element, action: PlannedAction): boolean {
+  const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.element.attributes["class"] === "stonith";
+  return !isDevice && interruptedBy([action]).length > 0;
+}
+
+/** A change that is refused after its first step has left that step behind. */
+export function withStepNote(error: unknown, step: Applied | undefined): unknown {
+  if (!(error instanceof SystoleError) || !step?.changed) return error;
+  const details = [...error.details, `Its first step stays in force: ${step.summary}`];
+  return new SystoleError(error.code, error.message, { details, category: error.category });
+}
+
+/** Without the instance number, which may differ between two plans. */
+function actionText({ verb, subject, detail }: PlannedAction): string {
+  return `${verb} ${baseId(subject)}${detail === "" ? "" : ` (${detail})`}`;
+}
+
+function uniqueBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] {
+  return [...new Map(items.map((item) => [keyOf(item), item])).values()];
+}

@@ -1,0 +1,176 @@
+// Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose their fencing.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { runToCompletion } from "../../model/steps.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { unfenceableNodes } from "../../services/fence-coverage.ts";
+import type { Reason } from "../../services/scheduler/result.ts";
+import { type Goal, type MoveGoal, namedBy } from "../wait/goal.ts";
+import { Snapshot } from "../wait/snapshot.ts";
+import type { CibPair, Risk } from "./types.ts";
+
+/** Further resources with the same risk are only counted. */
+const MAX_EXPLAINED = 5;
+const STARTS: ReadonlySet<string> = new Set(["start", "migrate_from"]);
+
+/** The most severe first. */
+export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk[] {
+  const epochMs = Date.now();
+  const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
+  const before = at(change.before);
+  const after = change.after === change.before ? before : at(change.after);
+  return [
+    ...lostFencing(before, after),
+    ...(goal.kind === "moved" ? notMoved(goal, after) : []),
+    ...notStopped(goal, after),
+    ...notRunning(goal, before, after),
+    ...notPromoted(before, after),
+  ];
+}
+
+function lostFencing(before: Snapshot, after: Snapshot): Risk[] {
+  const nodes = after.status.nodes.filter(({ kind }) => kind === "member").map(({ name }) => name);
+  const isEnabled = ({ cib, moment }: Snapshot) => propertiesOf(cib, moment).fencingEnabled;
+  if (isEnabled(before) && !isEnabled(after)) {
+    const text = "Fencing will be disabled: after a failure, a service can run twice and corrupt its data.";
+    return [{ code: "fencing-lost", subjects: nodes, text }];
+  }
+  const gapsOf = ({ cib, moment }: Snapshot) => runToCompletion(unfenceableNodes(cib, moment, nodes));
+  const old = gapsOf(before);
+  const subjects = [...gapsOf(after).keys()].filter((node) => !old.has(node));
+  if (subjects.length === 0) return [];
+  const text = `No device will be able to fence ${subjects.join(", ")}. If such a node fails, its services are not recovered.`;
+  return [{ code: "fencing-lost", subjects, text }];
+}
+
+/** Where it runs when the plan is done. An assignment alone does not count: the start may be blocked. */
+function plannedNodes(snapshot: Snapshot, id: string): string[] {
+  const { actions } = snapshot.planned(id);
+  const nodesOf = (isMeant: (operation: string) => boolean) =>
+    actions.flatMap(({ operation, node }) => (isMeant(operation) && node !== undefined ? [node] : []));
+  const left = nodesOf((operation) => operation === "stop");
+  const kept = snapshot.running(id).flatMap(({ node }) => (left.includes(node) ? [] : [node]));
+  return [...new Set([...kept, ...nodesOf((operation) => STARTS.has(operation))])].sort();
+}
+
+function promotedNodes(snapshot: Snapshot, id: string): string[] {
+  const { actions } = snapshot.planned(id);
+  const has = (wanted: string, node: string) => actions.some((one) => one.operation === wanted && one.node === node);
+  const isPromoted = (node: string) => snapshot.running(id).some((one) => one.node === node && one.role === "Promoted");
+  return plannedNodes(snapshot, id).filter(
+    (node) => has("promote", node) || (isPromoted(node) && !has("demote", node)),
+  );
+}
+
+function notMoved(goal: MoveGoal, after: Snapshot): Risk[] {
+  const { resource, node, place, promoted } = goal;
+  const nodesOf = (id: string) => (promoted ? promotedNodes : plannedNodes)(after, id);
+  const id = namedBy(goal, after).find((part) => nodesOf(part).includes(node) === (place === "absent"));
+  if (id === undefined) return [];
+  const what = place === "absent" ? `move off ${node}` : promoted ? `be promoted on ${node}` : `move to ${node}`;
+  const there = after.explained(id).flatMap(({ nodes }) => nodes.find((one) => one.node === node)?.excluded ?? []);
+  const cause = hindrance(after, id) ?? unavailability(after, node) ?? there[0]?.text ?? causeOf(after, id);
+  const instead =
+    nodesOf(id).length === 0 ? "" : ` It will ${promoted ? "be promoted" : "run"} on ${nodesOf(id).join(", ")}.`;
+  return [
+    { code: "not-moved", subjects: [resource], text: `${resource} will not ${what}${because(cause)}.${instead}` },
+  ];
+}
+
+function notStopped(goal: Goal, after: Snapshot): Risk[] {
+  if (goal.kind !== "stopped" && goal.kind !== "vacated") return [];
+  const node = goal.kind === "vacated" ? goal.node : undefined;
+  const ids = node === undefined ? namedBy(goal, after) : [...after.primitives.keys()];
+  const staying = ids.filter((id) => plannedNodes(after, id).some((one) => one === (node ?? one)));
+  const what = (id?: string): string => {
+    if (node !== undefined) return `will not leave ${node}`;
+    // Other instances of a clone may stop.
+    return id === undefined ? "will not stop" : `will not stop on ${plannedNodes(after, id).join(", ")}`;
+  };
+  return explained("not-stopped", staying, what, (id) => hindrance(after, id) ?? blockage(after, id));
+}
+
+function notRunning(goal: Goal, before: Snapshot, after: Snapshot): Risk[] {
+  const requested = new Set(goal.kind === "running" || goal.kind === "restarted" ? namedBy(goal, after) : []);
+  const idle = [...after.primitives.values()].filter(
+    ({ id, orphan, disabled }) => !orphan && (!disabled || requested.has(id)) && plannedNodes(after, id).length === 0,
+  );
+  const ids = idle.map(({ id }) => id);
+  const lost = ids.filter((id) => before.running(id).length > 0 && plannedNodes(before, id).length > 0);
+  const due = ids.filter((id) => !lost.includes(id) && (requested.has(id) || !before.primitives.has(id)));
+  const cause = (id: string) => hindrance(after, id) ?? causeOf(after, id);
+  return [
+    ...explained("not-running", lost, () => "will stop and run nowhere", cause),
+    ...explained("not-running", due, () => "will not run", cause),
+  ];
+}
+
+function notPromoted(before: Snapshot, after: Snapshot): Risk[] {
+  const ids = [...after.primitives.keys()].filter(
+    (id) =>
+      promotedNodes(before, id).length > 0 &&
+      promotedNodes(after, id).length === 0 &&
+      plannedNodes(after, id).length > 0,
+  );
+  return explained(
+    "not-promoted",
+    ids,
+    () => "will be demoted, and no other instance can be promoted now",
+    () => undefined,
+  );
+}
+
+function explained(
+  code: Risk["code"],
+  ids: readonly string[],
+  what: (id?: string) => string,
+  cause: (id: string) => string | undefined,
+): Risk[] {
+  const rest = ids.slice(MAX_EXPLAINED);
+  return [
+    ...ids
+      .slice(0, MAX_EXPLAINED)
+      .map((id) => ({ code, subjects: [id], text: `${id} ${what(id)}${because(cause(id))}.` })),
+    ...(rest.length === 0 ? [] : [{ code, subjects: rest, text: `${rest.length} more ${what()}.` }]),
+  ];
+}
+
+function because(cause: string | undefined): string {
+  return cause === undefined ? "" : `, because ${cause}`;
+}
+
+/** Why the cluster leaves a resource as it is. */
+function hindrance(after: Snapshot, id: string): string | undefined {
+  const { maintenance, nodes } = after.status;
+  if (maintenance) return "the cluster is in maintenance";
+  const host = nodes.find((one) => one.maintenance && after.running(id).some(({ node }) => node === one.name));
+  if (host !== undefined) return `${host.name} is in maintenance`;
+  const resource = after.primitives.get(id);
+  if (resource?.maintenance || resource?.managed === false) return "it is not managed";
+  return resource?.disabled && after.running(id).length === 0 ? "it is disabled" : undefined;
+}
+
+function unavailability({ status }: Snapshot, name: string): string | undefined {
+  const node = status.nodes.find((one) => one.name === name);
+  if (node === undefined) return undefined;
+  if (node.state !== "online") return `${name} is ${node.state}`;
+  if (node.standby) return `${name} is in standby`;
+  return node.maintenance ? `${name} is in maintenance` : undefined;
+}
+
+function blockage(after: Snapshot, id: string): string | undefined {
+  const blocked = after.explained(id).flatMap(({ actions }) => actions.filter(({ state }) => state === "blocked"));
+  return reasonsText(blocked[0]?.because);
+}
+
+function causeOf(after: Snapshot, id: string): string | undefined {
+  return blockage(after, id) ?? reasonsText(after.explained(id)[0]?.because);
+}
+
+function reasonsText(reasons: readonly Reason[] = []): string | undefined {
+  const texts = [...new Set(reasons.map(({ text }) => text))];
+  const more = texts.length > MAX_EXPLAINED ? `; and ${texts.length - MAX_EXPLAINED} more reasons` : "";
+  return texts.length === 0 ? undefined : `${texts.slice(0, MAX_EXPLAINED).join("; ")}${more}`;
+}

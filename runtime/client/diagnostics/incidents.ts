@@ -1,0 +1,115 @@
+// Reads the event history of all members page by page, and derives the incidents from it.
+
+import { findIncident, parseIncidentId } from "../../model/incidents/ids.ts";
+import { incidentsOf } from "../../model/incidents/incidents.ts";
+import type { HistoryEvent, Incident } from "../../model/incidents/types.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import type { Connection } from "../connection.ts";
+import { refuseOlderNodes } from "../older-nodes.ts";
+import { readStatus } from "../read-status.ts";
+import { EVENTS_TIMEOUT_MS } from "./events.ts";
+
+const DEFAULT_RANGE_MS = 7 * 86_400_000;
+/** For each page, every node reads its whole history. */
+const MAX_PAGES = 20;
+/** Most incidents lie within this time of the fault in their id. */
+const NEARBY_MS = 15 * 60_000;
+
+export interface IncidentQuery {
+  /** Default: seven days ago. */
+  readonly sinceEpochMs?: number;
+}
+
+export interface IncidentList {
+  /** Newest first. */
+  readonly incidents: readonly Incident[];
+  /** The nodes whose events are unavailable: they are down, or did not respond. */
+  readonly missing: readonly string[];
+  /** The history was read from this time on. */
+  readonly sinceEpochMs: number;
+  /** There were too many events to go back as far as was asked. */
+  readonly truncated: boolean;
+}
+
+export interface FoundIncident {
+  readonly incident: Incident;
+  readonly missing: readonly string[];
+}
+
+/** @throws SystoleError `node-too-old` */
+export function listIncidents(connection: Connection, query: IncidentQuery = {}): Promise<IncidentList> {
+  return readIncidents(connection, query.sinceEpochMs ?? Date.now() - DEFAULT_RANGE_MS, Number.MAX_SAFE_INTEGER);
+}
+
+/**
+ * `id` may be `last`.
+ * @throws SystoleError `no-such-incident`, `node-too-old`
+ */
+export async function readIncident(connection: Connection, id: string): Promise<FoundIncident> {
+  const found = id === "last" ? await lastIncident(connection) : await incidentWithId(connection, id);
+  if (found !== undefined) return found;
+  const what = id === "last" ? "no incident in the last seven days" : `no incident "${id}"`;
+  const text = `There is ${what} in the history of the nodes that answered. "systole incident" lists the incidents.`;
+  throw new SystoleError("no-such-incident", text);
+}
+
+async function lastIncident(connection: Connection): Promise<FoundIncident | undefined> {
+  const { incidents, missing } = await listIncidents(connection);
+  return incidents[0] && { incident: incidents[0], missing };
+}
+
+async function incidentWithId(connection: Connection, id: string): Promise<FoundIncident | undefined> {
+  const epochMs = parseIncidentId(id)?.epochMs;
+  if (epochMs === undefined || epochMs < NEARBY_MS) return undefined;
+  const read = async (untilEpochMs: number): Promise<FoundIncident | undefined> => {
+    const { incidents, missing } = await readIncidents(connection, epochMs - NEARBY_MS, untilEpochMs);
+    const incident = findIncident(incidents, id);
+    return incident && { incident, missing };
+  };
+  if (epochMs + NEARBY_MS > Date.now()) return read(Number.MAX_SAFE_INTEGER);
+  const nearby = await read(epochMs + NEARBY_MS);
+  const isWhole = nearby?.incident.state === "closed" && nearby.incident.outcome !== "unknown";
+  return nearby === undefined || isWhole ? nearby : ((await read(Number.MAX_SAFE_INTEGER)) ?? nearby);
+}
+
+async function readIncidents(connection: Connection, fromEpochMs: number, toEpochMs: number): Promise<IncidentList> {
+  const { events, silent, sinceEpochMs } = await readHistory(connection, Math.max(0, fromEpochMs), toEpochMs);
+  const status = await readStatus(connection);
+  if (events.some(({ recordedBy }) => recordedBy === undefined))
+    refuseOlderNodes([status.localNode ?? "This node"], "show incidents", "Upgrade and restart the node first.");
+  const fencingHistory = status.fencingHistory.filter(({ epochMs }) => epochMs <= toEpochMs);
+  return {
+    incidents: incidentsOf({ events, sinceEpochMs, status: { ...status, fencingHistory } }),
+    missing: missingNodes(status, silent),
+    sinceEpochMs,
+    truncated: sinceEpochMs > Math.max(0, fromEpochMs),
+  };
+}
+
+/** Only members are asked for their events, so `silent` does not have the nodes that are down. */
+export function missingNodes({ nodes }: Pick<ClusterStatus, "nodes">, silent: Iterable<string>): string[] {
+  const down = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
+  return [...new Set([...down.map(({ name }) => name), ...silent])].sort();
+}
+
+/** Goes back from the newest events. */
+async function readHistory(connection: Connection, sinceEpochMs: number, toEpochMs: number) {
+  const silent = new Set<string>();
+  let events: readonly HistoryEvent[] = [];
+  let untilEpochMs = toEpochMs;
+  for (let pages = 0; pages < MAX_PAGES; pages += 1) {
+    const query = { sinceEpochMs, untilEpochMs, limit: MAX_EVENTS };
+    const page = await connection.call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS });
+    for (const node of page.silent) silent.add(node);
+    const oldestMs = page.events[0]?.epochMs;
+    if (oldestMs === undefined || page.events.length < MAX_EVENTS)
+      return { events: [...page.events, ...events], silent, sinceEpochMs };
+    // The limit may have cut through the oldest millisecond, so the next page reads that again.
+    const newer = page.events.filter(({ epochMs }) => epochMs > oldestMs);
+    events = [...(newer.length > 0 ? newer : page.events), ...events];
+    untilEpochMs = newer.length > 0 ? oldestMs : oldestMs - 1;
+  }
+  return { events, silent, sinceEpochMs: untilEpochMs + 1 };
+}

@@ -1,0 +1,93 @@
+// Who hears whom on each link, from every member's own measurements.
+
+import { given } from "../../kernel/objects.ts";
+import { hasCode } from "../../os/errors.ts";
+import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
+import type { Connection } from "../connection.ts";
+import { queryReport } from "../session.ts";
+import { LOST_LINK_MS } from "../status-of-report.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+
+/** On other backends, the links belong to their own daemon, and Systole sees none of them. */
+const MEASURED_TRANSPORT = "udp";
+const LINK_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ["corosync", "corosync-cfgtool -s"],
+  ["heartbeat", "cl_status listhblinks NODE"],
+]);
+
+type Answers = ApiResult<"links">;
+type Answer = Answers["nodes"][number];
+
+export interface Link {
+  /** Of a member: `up` or `lost`. Of any other node: `heard` or `silent`. `unbound`: the listener lacks its own address. */
+  readonly state: "up" | "lost" | "heard" | "silent" | "unbound";
+  /** Absent if nothing has arrived since the listener started. */
+  readonly silenceMs?: number;
+}
+
+export interface Listener {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  readonly state: Answer["state"];
+  /** Empty unless it has answered, and the links are measured. */
+  readonly hears: readonly { readonly name: string; readonly links: readonly Link[] }[];
+}
+
+export interface Links {
+  readonly transport: string;
+  readonly isMeasured: boolean;
+  /** It was read from an older node, together with the whole CIB, and should not be polled. */
+  readonly isCostly?: true;
+  /** Shows the links of a backend that has its own. */
+  readonly command?: string;
+  readonly nodes: readonly Listener[];
+}
+
+export async function readLinks(connection: Connection): Promise<Links> {
+  try {
+    return linksOf(await connection.call("links", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
+  } catch (error) {
+    if (!hasCode(error, "node-too-old") && !hasCode(error, "request-unknown")) throw error;
+    return { ...linksOf(ownAnswer(await queryReport(connection))), isCostly: true };
+  }
+}
+
+export function linksOf({ transport, nodes }: Answers): Links {
+  const isMeasured = transport === MEASURED_TRANSPORT;
+  const listeners = nodes.map(({ name, addresses, state, heard }): Listener => {
+    const hears = nodes.flatMap((peer) => {
+      const links = heard?.peers.find(({ id }) => id === peer.id)?.links;
+      return links && isMeasured ? [{ name: peer.name, links: rated(links, peer, heard?.downLinks ?? []) }] : [];
+    });
+    return { name, addresses, state, hears };
+  });
+  return { transport, isMeasured, ...given({ command: LINK_COMMANDS.get(transport) }), nodes: listeners };
+}
+
+function rated(links: readonly Pick<Link, "silenceMs">[], peer: Answer, downLinks: readonly number[]): Link[] {
+  const silences = links.map(({ silenceMs }) => silenceMs ?? Number.POSITIVE_INFINITY);
+  const stateOf = (silenceMs: number, link: number): Link["state"] => {
+    if (downLinks.includes(link)) return "unbound";
+    if (peer.state === "absent") return silenceMs < LOST_LINK_MS ? "heard" : "silent";
+    // Relative to the best link, because the heartbeat interval follows the detection timeout.
+    return silenceMs - Math.min(...silences) < LOST_LINK_MS ? "up" : "lost";
+  };
+  return silences.map((silenceMs, link) => ({ ...links[link], state: stateOf(silenceMs, link) }));
+}
+
+/** A node of an older release asks no other, but its status has its own measurements. */
+function ownAnswer({ node, nodes, standing, transport }: StatusReport): Answers {
+  const peers = transport.peers.map(({ id, links }) => ({
+    id,
+    links: links.map(({ silenceMs }) => given({ silenceMs })),
+  }));
+  return {
+    transport: transport.name,
+    nodes: nodes.map(({ id, name }): Answer => {
+      if (id === node.id)
+        return { id, name, addresses: transport.links, state: "answered", heard: { downLinks: [], peers } };
+      const addresses = transport.peers.find((peer) => peer.id === id)?.links.map(({ address }) => address) ?? [];
+      return { id, name, addresses, state: standing?.view.members.some((one) => one.id === id) ? "older" : "absent" };
+    }),
+  };
+}

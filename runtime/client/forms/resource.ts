@@ -1,0 +1,137 @@
+// The forms that create and edit a resource or a fence device. They hold no secret.
+
+import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { shortName } from "../../model/agent-names.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
+import { readResource } from "../../model/cib/resources.ts";
+import { metaTarget } from "../../model/edits/meta.ts";
+import { competingSets, type OptionTarget, readOptions } from "../../model/edits/options.ts";
+import { findResource, type ResourcePlace } from "../../model/edits/plan.ts";
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
+import { hasCode, orThrow } from "../../os/errors.ts";
+import { findAgent, findDevice } from "../agents.ts";
+import type { Base } from "../change/types.ts";
+import type { Connection } from "../connection.ts";
+import { findPlugin } from "../plugins/catalogue.ts";
+import { queryCib } from "../session.ts";
+import type { AgentKind } from "./agents.ts";
+import { type Field, HOST_FIELDS, metaFields, parameterFields, withValues } from "./fields.ts";
+
+export interface ResourceForm {
+  readonly parameters: readonly Field[];
+  /** Of a fence device: the parameters that name its nodes. */
+  readonly hosts: readonly Field[];
+  readonly meta: readonly Field[];
+  /** Absent if there is not exactly one interval to edit. */
+  readonly monitor?: Field;
+}
+
+export interface CreateForm extends ResourceForm {
+  readonly isPromotable: boolean;
+}
+
+export interface EditForm extends ResourceForm {
+  /** The configuration that the values are from. */
+  readonly base: Base;
+  readonly agent?: string;
+  /** About the settings that the form leaves alone. */
+  readonly notes: readonly string[];
+}
+
+const MONITOR = { name: "monitor", type: "duration", required: false } as const;
+
+/** @throws SystoleError `not-found` */
+export async function createForm(connection: Connection, kind: AgentKind, agent: string): Promise<CreateForm> {
+  const isDevice = kind === "fence-device";
+  const { parameters = [], verbs = [] } = await describe(connection, agent, isDevice);
+  return {
+    parameters: parameterFields(parameters),
+    hosts: isDevice ? HOST_FIELDS : [],
+    meta: metaFields({}),
+    monitor: { ...MONITOR, description: "How often the cluster checks it.", default: isDevice ? "5min" : "10s" },
+    isPromotable: verbs.includes("promote"),
+  };
+}
+
+/** @throws SystoleError `not-found` */
+export async function editForm(connection: Connection, id: string): Promise<EditForm> {
+  const { cib, version } = await queryCib(connection);
+  const place = orThrow(findResource(cib, id));
+  const { name, attributes } = place.element;
+  const base = { adminEpoch: version.adminEpoch, epoch: version.epoch };
+  const meta = metaFields(readOptions(metaTarget(place)), name === "clone" || name === "master");
+  const notesOn = (target: OptionTarget, fields: readonly Field[]) =>
+    settingNotes(
+      cib,
+      place,
+      target,
+      fields.map((field) => field.name),
+    );
+  if (name !== "primitive") return { base, parameters: [], hosts: [], meta, notes: notesOn(metaTarget(place), meta) };
+
+  const agent = shortName(attributes);
+  const isDevice = attributes["class"] === "stonith";
+  const known = agent === undefined ? [] : await availableParameters(connection, agent, isDevice);
+  const hosts = isDevice ? HOST_FIELDS : [];
+  const target = { ...metaTarget(place), set: "instance_attributes" };
+  const fields = withValues([...hosts, ...parameterFields(known)], readOptions(target));
+  const monitors = monitorsOf(place.element);
+  const description = "How often the cluster checks it. Without a value, it is not monitored.";
+  const monitor = { ...MONITOR, description, ...given({ value: monitors[0]?.attributes["interval"] }) };
+  const several = `It has ${monitors.length} monitors. Change them with "systole resource update --op".`;
+  return {
+    base,
+    parameters: fields.slice(hosts.length),
+    hosts: fields.slice(0, hosts.length),
+    meta,
+    notes: [...notesOn(target, fields), ...notesOn(metaTarget(place), meta), ...(monitors.length > 1 ? [several] : [])],
+    ...given({ agent, monitor: monitors.length > 1 ? undefined : monitor }),
+  };
+}
+
+/** Names the sets that the form does not edit: those that may override these names, and those that the cluster ignores. */
+export function settingNotes(
+  cib: Element,
+  place: ResourcePlace,
+  target: OptionTarget,
+  names: readonly string[],
+): string[] {
+  const { config } = readResource(configurationAt(cib, lastWritten(cib)), place.element);
+  const sets = childrenNamed(place.element, target.set);
+  const used = sets.filter((set) => config.children.includes(set));
+  const ignored = sets
+    .filter((set) => !used.includes(set))
+    .map(({ attributes }) => attributes["id-ref"] ?? attributes["id"]);
+  return [
+    ...competingSets(cib, { ...target, owner: withChildren(place.element, used) }, names),
+    ...ignored.map(
+      (id) =>
+        `The cluster ignores the set "${id}" here, because an id-ref points outside this resource and its template. Enter its values in this form.`,
+    ),
+  ];
+}
+
+/** `findDevice` does not run a fence agent for its metadata. */
+function describe(connection: Connection, agent: string, isDevice: boolean) {
+  if (!isDevice) return findAgent(connection, agent);
+  return isFenceAgent(agent) ? findPlugin(connection, agent) : findDevice(connection, agent);
+}
+
+/** The resource of a missing agent can still be edited. */
+async function availableParameters(connection: Connection, agent: string, isDevice: boolean) {
+  try {
+    return (await describe(connection, agent, isDevice)).parameters ?? [];
+  } catch (error) {
+    if (hasCode(error, "not-found", "plugin-invalid", "plugin-approval")) return [];
+    throw error;
+  }
+}
+
+function monitorsOf(primitive: Element): Element[] {
+  return childrenNamed(childNamed(primitive, "operations"), "op").filter(
+    ({ attributes }) => attributes["name"] === "monitor" && parseIntervalMs(attributes["interval"]) > 0,
+  );
+}

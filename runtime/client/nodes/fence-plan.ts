@@ -1,0 +1,50 @@
+// Predicts what follows if an operator fences a node.
+
+import { findNode } from "../../model/edits/plan.ts";
+import { orThrow } from "../../os/errors.ts";
+import type { Harm } from "../change/approval.ts";
+import type { Connection } from "../connection.ts";
+import { readStatus } from "../read-status.ts";
+import { queryCib } from "../session.ts";
+import { type Effect, type Finding, isOutage } from "../what-if/types.ts";
+import { whatIf } from "../what-if/what-if.ts";
+
+export interface FencePlan {
+  readonly node: string;
+  /** The loss of quorum, a fence that cannot work, and the services that stay down. */
+  readonly risks: readonly Finding[];
+  readonly warnings: readonly string[];
+  readonly effects: readonly Effect[];
+  readonly harms: readonly Harm[];
+}
+
+/** Judges the fence devices by their configuration: reading one that hangs takes a minute. */
+export async function planFence(connection: Connection, name: string): Promise<FencePlan> {
+  const node = orThrow(findNode((await queryCib(connection)).cib, name)).name;
+  const { state, unfenceable } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
+  if (state === "offline" || state === "unclean") {
+    const risks =
+      unfenceable === undefined ? [] : [{ code: "unfenceable", text: `${node} cannot be fenced. ${unfenceable}` }];
+    return { node, risks, warnings: [`${node} is ${state} already.`], effects: [], harms: [] };
+  }
+  const { losses } = await whatIf(connection, { node, readDevices: false });
+  const risks = losses.flatMap(({ quorum, fencing, effects }) => [
+    ...(quorum.code === "kept" ? [] : [{ code: "quorum-lost", text: quorum.text }]),
+    ...(fencing.code === "ready" || fencing.code === "no-quorum" ? [] : [{ code: "unfenceable", text: fencing.text }]),
+    ...outages(effects),
+  ]);
+  const effects = losses.flatMap((loss) => loss.effects);
+  const harms = [
+    ...risks.map(({ code, text }) => ({ key: code, text })),
+    ...effects.map(({ resource, kind, text }) => ({ key: `${kind} ${resource}`, text: `${resource} ${text}` })),
+  ];
+  return { node, risks, warnings: losses.flatMap(({ warnings }) => warnings.map(({ text }) => text)), effects, harms };
+}
+
+function outages(effects: readonly Effect[]): Finding[] {
+  const ids = effects.filter(isOutage).map(({ resource }) => resource);
+  const more = ids.length > 5 ? ` and ${ids.length - 5} more` : "";
+  return ids.length === 0
+    ? []
+    : [{ code: "not-running", text: `Not recovered: ${ids.slice(0, 5).join(", ")}${more}.` }];
+}

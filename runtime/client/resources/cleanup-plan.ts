@@ -1,0 +1,40 @@
+// Predicts what follows from a cleanup: a resource that its failures have banned from a node may start there, or move back.
+
+import { editNodeState } from "../../compat/simulate/status-edit.ts";
+import { type Element, withChildren } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { estimateDowntime } from "../change/downtime.ts";
+import { planChange } from "../change/plan.ts";
+import type { Connection } from "../connection.ts";
+import { queryCib } from "../session.ts";
+import { Snapshot } from "../wait/snapshot.ts";
+
+const FAILURE_ATTRIBUTE = /^(?:fail-count|last-failure)-([^#]+)/;
+
+/** Assumes that the new probes find each resource as it is recorded. */
+export async function planCleanup(connection: Connection, resource: string) {
+  const { cib } = await queryCib(connection);
+  const now = new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
+  const ids = new Set([resource, ...now.partsOf([resource])]);
+  const isMeant = (id = ""): boolean => ids.has(baseId(id));
+  const cleaned = (node: string, part: Element): Element => {
+    const kept = part.children.filter(({ name, attributes }) => {
+      const id = attributes["id"] ?? "";
+      if (name === "lrm_resource") return !isMeant(id) || now.running(baseId(id)).some((one) => one.node === node);
+      if (name === "lrm_rsc_op") return !(isMeant(part.attributes["id"]) && id.endsWith("_last_failure_0"));
+      return !isMeant(FAILURE_ATTRIBUTE.exec(attributes["name"] ?? "")?.[1]);
+    });
+    return withChildren(
+      part,
+      kept.map((child) => cleaned(node, child)),
+    );
+  };
+  const after = now.status.nodes.reduce(
+    (edited, { name }) => editNodeState(edited, name, (state) => cleaned(name, state)),
+    cib,
+  );
+  const plan = planChange(cib, after);
+  const failures = now.status.failures.filter((one) => isMeant(one.resource));
+  return { ...plan, before: cib, failures, interruptions: await estimateDowntime(connection, plan.actions) };
+}

@@ -1,0 +1,181 @@
+// Collects all that explains one resource, from a single reading of the CIB. Secrets are redacted.
+
+import { given } from "../../kernel/objects.ts";
+import { baseId, type ConfiguredResource, primitivesOf } from "../../model/cib/resources.ts";
+import { type DependencyGraph, dependencyGraph } from "../../model/dependencies.ts";
+import { findStatus } from "../../model/edits/move.ts";
+import { findResource } from "../../model/edits/plan.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { canBePromoted } from "../../model/order-graph.ts";
+import { KINDS, referenceOf, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { hasCode, orThrow } from "../../os/errors.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import type { ReportLine } from "../../services/scheduler/explain/format-report.ts";
+import { explainedNodes } from "../../services/scheduler/explain/merge-reasons.ts";
+import type { Connection } from "../connection.ts";
+import { explanationLines, reportOn } from "../explain.ts";
+import { queryReport } from "../session.ts";
+import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
+import {
+  operationsOf,
+  type Readings,
+  type ResourceConfiguration,
+  type ResourceDetails,
+  resourceDetails,
+} from "./details.ts";
+import { recordedRuns, type TimedOperation, timedOperation } from "./durations.ts";
+import { type Settings, settingsOf } from "./settings.ts";
+import { chosen, redactedReadings } from "./show.ts";
+
+const MAX_REASON_LINES = 500;
+const MAX_LINE_LENGTH = 2_000;
+/** The durations are worth no longer a wait for a member that does not respond. */
+const EVENTS_TIMEOUT_MS = 2_000;
+
+export interface Placement {
+  /** The output of `systole resource why`. A line of depth 0 starts a statement. */
+  readonly lines: readonly ReportLine[];
+  /** The nodes that were not chosen, for a resource that runs on one node. */
+  readonly rejected: readonly { readonly nodes: readonly string[]; readonly reason: string }[];
+}
+
+export interface Configured extends Pick<ResourceDetails, "description" | "tags" | "constraints" | "fenceLevels"> {
+  readonly graph: DependencyGraph;
+  readonly operations: readonly TimedOperation[];
+  /** Its own; for a clone of a primitive, also those of that primitive. */
+  readonly settings: readonly Settings[];
+  readonly plugin?: { readonly kind: string; readonly name: string };
+}
+
+export interface Inspection {
+  readonly epochMs: number;
+  readonly placement: Placement;
+  /** Absent for an orphan, and for a resource that a bundle implies. */
+  readonly configured?: Configured;
+}
+
+/** @throws SystoleError `not-found` */
+export async function inspectResource(connection: Connection, id: string): Promise<Inspection> {
+  const report = await queryReport(connection);
+  const place = findResource(report.cib, id);
+  const readings = await redactedReadings(connection, report, "refused" in place ? [] : chosen(report.cib, id));
+  if (findStatus(readings.status.resources, id) === undefined) orThrow(place);
+  const [resource] = "refused" in place ? [] : chosen(readings.cib, id);
+  return {
+    epochMs: report.epochMs,
+    ...given({ configured: resource && (await configured(connection, resource, readings)) }),
+    placement: placementOf(readings, id),
+  };
+}
+
+export function placementOf({ cib, status }: Omit<Readings, "cluster">, id: string): Placement {
+  try {
+    const report = reportOn(cib, Math.floor(status.epochMs / 1_000), { resource: id, brief: true });
+    const all = explanationLines(report, status)
+      .filter(({ text }) => text !== "")
+      .map((line) => withFailure(line, status));
+    const rest = all.length - MAX_REASON_LINES;
+    const lines = all
+      .slice(0, MAX_REASON_LINES)
+      .map(({ depth, text }) => ({ depth, text: oneLine(text.replace(/^- /, ""), MAX_LINE_LENGTH) }));
+    const first = report.all.find(({ resource }) => resource === report.instances[0]?.resource);
+    const others =
+      first?.node === undefined || first.room !== undefined
+        ? []
+        : explainedNodes({ ...first, nodes: first.nodes.map((node) => ({ ...node, changes: [] })) });
+    return {
+      lines: rest > 0 ? [...lines, { depth: 0, text: `${rest} more lines: systole resource why ${id}` }] : lines,
+      rejected: others.flatMap(({ names, text }) =>
+        text === undefined ? [] : { nodes: names, reason: oneLine(text) },
+      ),
+    };
+  } catch (error) {
+    // The scheduler knows the instances of an orphaned clone under other ids.
+    if (hasCode(error, "not-found")) return { lines: [], rejected: [] };
+    throw error;
+  }
+}
+
+/** To the scheduler, a failed resource runs until it is stopped. */
+function withFailure(line: ReportLine, { resources }: Readings["status"]): ReportLine {
+  const [statement = "", id = "", node] = /^(\S+) (?:runs|is promoted) on (\S+)/.exec(line.text) ?? [];
+  const activities = line.depth === 0 ? findStatus(resources, baseId(id))?.activities : undefined;
+  if (!activities?.some((one) => one.node === node && one.failed)) return line;
+  return { ...line, text: `${id} has failed, and is kept on ${node}${line.text.slice(statement.length)}` };
+}
+
+async function configured(
+  connection: Connection,
+  resource: ConfiguredResource,
+  readings: Readings,
+): Promise<Configured> {
+  const details = resourceDetails(resource, readings);
+  const { description, tags, constraints, fenceLevels, members } = details;
+  const primitives = primitivesOf(resource);
+  const cloned = details.kind === "group" ? undefined : members.find(({ kind }) => kind === "primitive");
+  const agent = (cloned ?? details).agent;
+  const plugin = agent === undefined ? undefined : primitives.flatMap(pluginOf)[0];
+  const [operations, declared] = await Promise.all([
+    timedOperations(connection, primitives, readings),
+    agent === undefined ? [] : declaredParameters(connection, plugin ? referenceOf(plugin.kind, plugin.name) : agent),
+  ]);
+  return {
+    ...given({ description: description && oneLine(description, MAX_LINE_LENGTH), plugin }),
+    tags,
+    constraints: constraints.map(({ id, text }) => ({ id, text: oneLine(text, MAX_LINE_LENGTH) })),
+    fenceLevels,
+    graph: dependencyGraph(readings.cib, resource.id),
+    operations,
+    settings: cloned
+      ? [settingsOf(details), settingsOf(withoutInherited(cloned, details), declared)]
+      : [settingsOf(details, declared)],
+  };
+}
+
+function withoutInherited(member: ResourceConfiguration, clone: ResourceConfiguration): ResourceConfiguration {
+  const own = Object.entries(member.meta).filter(([name, value]) => clone.meta[name] !== value);
+  return { ...member, meta: Object.fromEntries(own) };
+}
+
+function pluginOf({ config }: ConfiguredResource) {
+  return SANDBOXED_KINDS.flatMap((kind) => {
+    const name = KINDS[kind].usedBy(config);
+    return name === undefined ? [] : { kind, name };
+  });
+}
+
+/** Empty for an agent that is not installed on this node, or has no metadata. */
+async function declaredParameters(connection: Connection, name: string) {
+  try {
+    const { plugins } = await connection.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+    return plugins[0]?.parameters ?? [];
+  } catch (error) {
+    if (hasCode(error, "not-found")) return [];
+    throw error;
+  }
+}
+
+async function timedOperations(
+  connection: Connection,
+  primitives: readonly ConfiguredResource[],
+  { cib, cluster, status }: Readings,
+): Promise<TimedOperation[]> {
+  const ids = primitives.map(({ id }) => id);
+  const query = { sinceEpochMs: 0, untilEpochMs: status.epochMs, resources: ids, limit: MAX_EVENTS };
+  const { events } = await connection
+    .call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS })
+    .catch((error: unknown) => {
+      // The status section still has the latest runs.
+      if (hasCode(error, "no-answer")) return { events: [] };
+      throw error;
+    });
+  const runs = recordedRuns(cib, events, new Set(ids));
+  return primitives.flatMap((primitive) => {
+    const implicit = ["start", "stop", ...(isInPromotable(primitive) ? ["promote", "demote"] : [])];
+    return operationsOf(cluster, primitive.id, implicit).map((one) => timedOperation(primitive.id, one, runs));
+  });
+}
+
+function isInPromotable({ parent }: ConfiguredResource): boolean {
+  return parent !== undefined && (canBePromoted(parent) || isInPromotable(parent));
+}

@@ -1,0 +1,23 @@
+// All that a connection needs of the control API's schemas. In the built programs, the output of precompile.ts takes the place of this file, so that a
+// command loads neither the schemas nor TypeBox.
+
+import { Compile } from "typebox/schema";
+import { RESPONSE_SCHEMAS } from "./schemas.ts";
+
+export { API_LIMITS, API_VERSION, REFUSAL_ID } from "../../protocol/control/schema.ts";
+
+export interface CompiledSchema {
+  readonly schema: unknown;
+  readonly check: (value: unknown) => boolean;
+}
+
+/** By the names of `RESPONSE_SCHEMAS`. Each does its work when it is called: a command needs only a few. */
+export const COMPILERS: ReadonlyMap<string, () => CompiledSchema> = new Map(
+  [...RESPONSE_SCHEMAS].map(([name, schema]) => [
+    name,
+    () => {
+      const validator = Compile(schema);
+      return { schema, check: (value) => validator.Check(value) };
+    },
+  ]),
+);

@@ -1,0 +1,126 @@
+// Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
+
+import type { Moment } from "../../model/cib/moment.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { NO_TIME } from "../../protocol/peer/power-status.ts";
+import { usableLevels } from "../../services/fence-coverage.ts";
+import { mayCall } from "../../services/fencer/callers.ts";
+import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
+import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
+import { formatFalseOff } from "../../services/fencer/trust.ts";
+import { BMC_TYPES } from "../diagnostics/fencing-readiness.ts";
+import { type JoinedReport, membersOf, type NamedNode, type Survivors } from "./survivors.ts";
+import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
+
+export interface FenceInput {
+  readonly report: JoinedReport;
+  readonly moment: Moment;
+  /** Without it, the configuration alone is judged. */
+  readonly board?: ApiResult<"fencing"> | undefined;
+}
+
+export interface FenceProspect {
+  readonly outlook: FencingOutlook;
+  /** The level that would succeed. */
+  readonly level: readonly FenceDevice[];
+  readonly warnings: readonly Finding[];
+}
+
+export function fenceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
+  const { report, moment } = input;
+  const { cib } = report;
+  const { fencingEnabled, noQuorumPolicy } = propertiesOf(cib, moment);
+  if (!fencingEnabled) return withoutFencing(target.name, survivors);
+  if (survivors.nodes.length === 0) return impossible("no-caller", `No other node could fence ${target.name}.`);
+  if (readDevices(cib, moment).length + readStoppedDevices(cib, moment).length === 0)
+    return impossible("no-device", 'There is no fence device. Add one with "systole fence-device create".');
+  const callers = callersInOrder(survivors);
+  const { levels, gap } = usableLevels(cib, moment, target.name, callers);
+  if (gap !== undefined) return impossible(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
+  const checks = levels.map((level) => level.map((device) => checkDevice(input, device, target, callers)));
+  const failures = checks.map((level) => level.find(({ failure }) => failure !== undefined)?.failure);
+  const at = failures.indexOf(undefined);
+  const level = levels[at];
+  if (level === undefined)
+    return impossible("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
+  if (!survivors.standing.quorate && noQuorumPolicy !== "ignore")
+    return impossible("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
+  const devices = level.map(({ id }) => id);
+  const how = level.every(({ type }) => type === WATCHDOG)
+    ? "its watchdog"
+    : `the ${devices.length === 1 ? "device" : "devices"} ${devices.join(" and ")}`;
+  const skipped = failures.slice(0, at).map((failure) => ({
+    code: "level-failing",
+    text: `${failure} The fence takes longer, because a later level has to do it.`,
+  }));
+  return {
+    outlook: { code: "ready", text: `${target.name} can be fenced by ${how}.`, devices },
+    level,
+    warnings: [...skipped, ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []), ...bmcWarnings(levels)],
+  };
+}
+
+function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
+  if (!levels.every((level) => level.some(({ type }) => BMC_TYPES.test(type)))) return [];
+  const text =
+    "A BMC cannot fence a server that has lost all power, and nothing fails over then. Add a fencing level with another kind of device.";
+  return [{ code: "bmc-only", text }];
+}
+
+function impossible(code: FencingCode, text: string): FenceProspect {
+  return { outlook: { code, text, devices: [] }, level: [], warnings: [] };
+}
+
+function withoutFencing(target: string, { needsFence, standing }: Survivors): FenceProspect {
+  if (needsFence && standing.quorate) {
+    const text = `Fencing is disabled, and the other nodes have no majority without ${target}. They start nothing until you run "systole fence confirm ${target}".`;
+    return impossible("disabled", text);
+  }
+  const text =
+    "Fencing is disabled. If a node only hangs or is cut off, its services can run twice and destroy their data. Add a fence device, and set stonith-enabled to true.";
+  const warnings = standing.quorate ? [{ code: "fencing-disabled", text }] : [];
+  return { ...impossible("disabled", `Fencing is disabled, so ${target} is assumed to be off.`), warnings };
+}
+
+/** The coordinator calls a device itself if it may. */
+function callersInOrder({ nodes, standing }: Survivors): string[] {
+  const rank = ({ id }: NamedNode): number => (id === standing.coordinator ? 0 : 1);
+  return nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
+}
+
+function checkDevice(
+  { report, board }: FenceInput,
+  device: FenceDevice,
+  target: NamedNode,
+  callers: readonly string[],
+): { readonly failure?: string; readonly warning?: Finding } {
+  const { id } = device;
+  const doubts = report.nodes.map(({ name }) => `${formatFalseOff(id, name)}.`);
+  const distrust = doubts.find((text) => report.fencingProblems?.includes(text));
+  if (distrust !== undefined) return { failure: distrust };
+  if (board === undefined || device.type === WATCHDOG) return {};
+  const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
+  if (status?.machine === "other")
+    return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
+  const [caller, ...others] = callers.filter((name) => mayCall(name, device, target.name, "off"));
+  const readings = (status?.readings ?? []).filter(({ problem }) => problem !== NO_TIME);
+  const own = readings.find(({ from }) => from === caller);
+  const isOnline = membersOf(report).some((member) => member.id === target.id);
+  if (isOnline && own?.power === "off" && mustReadOn(report.cib, id, target.id))
+    return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
+  const failing = readings.filter(({ power }) => power !== "on" && power !== "off");
+  if (own !== undefined && failing.includes(own)) {
+    const problem = (own.problem ?? "it does not know the power state").replace(/\.$/, "");
+    return { failure: `${id} fails from ${caller}: ${problem}.` };
+  }
+  if (own === undefined) {
+    const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" tries again.`;
+    return { warning: { code: "device-unread", text } };
+  }
+  const names = failing.map(({ from }) => from).filter((name) => others.includes(name));
+  if (names.length === 0) return {};
+  const text = `${id} works from ${caller}, but fails from ${names.join(", ")}. "systole fencing" says why.`;
+  return { warning: { code: "device-partly-failing", text } };
+}

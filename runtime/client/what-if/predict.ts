@@ -1,0 +1,227 @@
+// Predicts the outcome of the loss of each node from one snapshot of the cluster. Does no I/O.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { BLOT } from "../../model/secrets.ts";
+import type { StatusEvent } from "../../model/status/schema.ts";
+import type { Steps } from "../../model/steps.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { unpackCluster } from "../../services/scheduler/cluster.ts";
+import { exportSchedule, planCluster } from "../../services/scheduler/plan.ts";
+import type { Cluster } from "../../services/scheduler/state/state.ts";
+import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
+import { Durations } from "./durations.ts";
+import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
+import { type FenceInput, fenceProspect } from "./fencing.ts";
+import { withoutIdleHistory } from "./lean-cib.ts";
+import { outageReasons } from "./reasons.ts";
+import { type Election, elect, isStalled, type Replicated, replicatedServices, scoreEdits } from "./replicas.ts";
+import { readServices, type Service } from "./services.ts";
+import { membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
+import { chainTo, layOut } from "./timeline.ts";
+import {
+  type Downtime,
+  type Effect,
+  type EffectKind,
+  type Finding,
+  isOutage,
+  type NodeLoss,
+  type WhatIfReport,
+} from "./types.ts";
+import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
+
+export interface Snapshot extends Omit<FenceInput, "moment"> {
+  /** Oldest first. */
+  readonly events: readonly StatusEvent[];
+}
+
+interface Baseline extends Situation {
+  readonly replicated: readonly Replicated[];
+  /** What the cluster is about to do anyway, by service. */
+  readonly pending: ReadonlyMap<string, ServiceChange>;
+  /** Unclean nodes whose fence has failed. Every start waits for them. */
+  readonly unfenced: readonly string[];
+}
+
+const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
+const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
+
+/** For one member, or else for each. */
+export function* predict(snapshot: Snapshot, only?: NamedNode): Steps<WhatIfReport> {
+  const { report } = snapshot;
+  const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
+  const members = membersOf(report);
+  const cluster = unpackCluster(report.cib, scheduleOptions(input));
+  const services = readServices(cluster);
+  const hasFailed = (name: string): boolean =>
+    report.fencingHistory.findLast(({ target, state }) => target === name && state !== "pending")?.state === "failed";
+  const unfenced = cluster.nodes.filter(({ name, unclean }) => unclean && hasFailed(name)).map(({ name }) => name);
+  planCluster(cluster);
+  const { graph } = exportSchedule(cluster);
+  yield;
+  const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
+  const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
+  const baseline: Baseline = {
+    ...input,
+    leanCib: withoutIdleHistory(report.cib, cluster),
+    services,
+    unfenced,
+    durations: new Durations(report, input.moment, snapshot.events),
+    replicated: replicatedServices(report.cib, services.values(), members),
+    pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
+  };
+  const losses: NodeLoss[] = [];
+  for (const node of only === undefined ? members : [only]) losses.push(yield* predictLoss(baseline, node));
+  const isBusy = graph.synapses.some(
+    ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
+  );
+  return {
+    epochMs: report.epochMs,
+    isSurvived: losses.every(({ isSurvived }) => isSurvived),
+    summary: reportSummary(losses),
+    losses,
+    offlineNodes: report.nodes.filter((node) => !members.includes(node)).map(({ name }) => name),
+    alreadyDown: [...services.values()].filter(isDown).map(({ id }) => id),
+    notes: notesOf(baseline, cluster, isBusy),
+  };
+}
+
+function isDown({ wanted, running, promoted }: Service): boolean {
+  return wanted !== "stopped" && (wanted === "promoted" ? promoted : running).size === 0;
+}
+
+function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
+  const { report, moment, replicated } = baseline;
+  const survivors = survivorsOf(report, moment, node);
+  const fence = fenceProspect(baseline, node, survivors);
+  const { code } = fence.outlook;
+  const canAct = survivors.standing.quorate && (code === "ready" || (code === "disabled" && !survivors.needsFence));
+  const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
+  const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
+  const canRecover = canAct && blockage === undefined;
+  const orphaned = replicated.filter(({ record }) => record.primary === node.name);
+  const elections = new Map<string, Election>(orphaned.map((one) => [one.service.id, elect(one)]));
+  const agentEdits = [...elections].flatMap(([id, election]) => scoreEdits(report.cib, id, election, survivors.nodes));
+  const failover = yield* playFailover(baseline, { node, survivors, fence, canRecover, agentEdits });
+  const caused = failover.changes.filter((change) => !isPending(baseline, change));
+  const changes = caused
+    .filter((change) => !endsDisabled(change))
+    .map((change) => withStall(replicated, change))
+    .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
+  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
+    if (kind === "stalled")
+      return [{ code: "no-standby", text: "its commits wait for a synchronous replica, and none is left" }];
+    if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
+    if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
+    const refusal = elections.get(id)?.refusal;
+    return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
+  };
+  const effects = changes.map((change) => effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []));
+  const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
+  return {
+    node: node.name,
+    isSurvived: canRecover && !effects.some(isOutage),
+    summary: lossSummary(outlooks, canRecover, blockage),
+    ...outlooks,
+    ...given({ downtime: longestDowntime(changes) }),
+    warnings: [
+      ...fence.warnings,
+      ...dataLossWarnings(orphaned, changes),
+      ...caused.filter(endsDisabled).map(disabledWarning),
+    ],
+  };
+}
+
+/** Whether the same, or an outage, would happen without the loss. */
+function isPending({ pending }: Baseline, change: ServiceChange): boolean {
+  const anyway = pending.get(change.service.id);
+  if (anyway === undefined) return false;
+  const keyOf = ({ kind, from, to }: ServiceChange): string => JSON.stringify([kind, from, to]);
+  return anyway.kind === "down" || keyOf(anyway) === keyOf(change);
+}
+
+/** Maintenance can keep a disabled service running. Nobody expects it to be recovered. */
+function endsDisabled(change: ServiceChange): boolean {
+  return change.service.wanted === "stopped" && isOutage(change);
+}
+
+function disabledWarning({ service: { id }, from }: ServiceChange): Finding {
+  const text = `${id} is disabled, but still runs on ${someNames(from)}. It would stop there, and stay stopped.`;
+  return { code: "disabled-but-running", text };
+}
+
+function withStall(replicated: readonly Replicated[], change: ServiceChange): ServiceChange {
+  const database = replicated.find(({ service }) => service === change.service);
+  if (database === undefined || isOutage(change) || isStalled(database, database.replicas.length)) return change;
+  const { interruption: _, ...rest } = change;
+  // One of the remaining copies is the primary.
+  const copies = change.running.filter((node) => node === database.record.primary || database.replicas.includes(node));
+  return isStalled(database, copies.length - 1) ? { ...rest, kind: "stalled" } : change;
+}
+
+function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
+  if (quorum === "kept") return { code: "not-fenced", text: `${lost} cannot be fenced` };
+  return { code: "no-quorum", text: quorum === "last-node" ? "no node is left" : "the other nodes have no quorum" };
+}
+
+function effectOf(change: ServiceChange, lost: string, reasons: readonly Finding[]): Effect {
+  const { service, kind, from, to, interruption } = change;
+  const downtime =
+    interruption && estimate(interruption.end.endMs - interruption.sinceMs, interruption.end.isLowerBound);
+  return { resource: service.id, kind, from, to, text: effectText(change, lost), reasons, ...given({ downtime }) };
+}
+
+function longestDowntime(changes: readonly ServiceChange[]): Downtime | undefined {
+  const all = changes.flatMap(({ service, interruption }) =>
+    interruption === undefined
+      ? []
+      : [{ service, ...interruption, durationMs: interruption.end.endMs - interruption.sinceMs }],
+  );
+  const [longest] = all.toSorted((one, other) => other.durationMs - one.durationMs);
+  if (longest === undefined) return undefined;
+  // A service without a record may take longest.
+  const isLowerBound = all.some(({ end }) => end.isLowerBound);
+  return { ...estimate(longest.durationMs, isLowerBound), resource: longest.service.id, steps: chainTo(longest.end) };
+}
+
+function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Finding[] {
+  return orphaned
+    .filter(
+      ({ service, record }) =>
+        record.acks === 0 && changes.some((one) => one.service === service && one.kind === "promoted"),
+    )
+    .map(({ service: { id } }) => ({
+      code: "asynchronous",
+      text: `${id} replicates asynchronously, so its last writes can be lost (up to maxLag).`,
+    }));
+}
+
+function notesOf({ report, board }: Baseline, cluster: Cluster, isBusy: boolean): Finding[] {
+  const notes: Finding[] = [];
+  if (isBusy)
+    notes.push({ code: "busy", text: "The cluster is starting, stopping or fencing. Ask again when it is done." });
+  if (board === undefined && cluster.properties.fencingEnabled && cluster.haveFencing)
+    notes.push({
+      code: "devices-unread",
+      text: "The fence devices were not read, so only their configuration counts.",
+    });
+  const hidden = new Set(
+    cluster.nodes.flatMap(({ attributes }) =>
+      [...attributes].filter(([, value]) => value === BLOT).map(([name]) => name),
+    ),
+  );
+  const used = attributesUsedIn(configSection(report.cib, "constraints")).filter((name) => hidden.has(name));
+  if (used.length > 0) {
+    const text = `Constraints use node attributes that are redacted for you: ${someNames([...new Set(used)])}. The placement may differ.`;
+    notes.push({ code: "redacted-attribute", text });
+  }
+  return notes;
+}
+
+function attributesUsedIn(part: Element | undefined): string[] {
+  if (part === undefined) return [];
+  const own = ["attribute", "score-attribute", "node-attribute"].flatMap((name) => part.attributes[name] ?? []);
+  return [...own, ...part.children.flatMap(attributesUsedIn)];
+}

@@ -1,0 +1,110 @@
+// The result of a what-if analysis, as `systole what-if --json` prints it. See docs/what-if.md.
+
+/** `text` is for people, and may be reworded. */
+export interface Finding<Code extends string = string> {
+  readonly code: Code;
+  readonly text: string;
+}
+
+export interface QuorumOutlook extends Finding<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
+  /** Of the remaining nodes. */
+  readonly votes: number;
+  readonly expectedVotes: number;
+}
+
+export type FencingCode =
+  | "ready"
+  | "disabled"
+  | "no-quorum"
+  | "no-device"
+  | "not-listed"
+  | "device-stopped"
+  | "device-failing"
+  | "level-incomplete"
+  | "no-caller"
+  | "agent-refused"
+  | "watchdog";
+
+export interface FencingOutlook extends Finding<FencingCode> {
+  /** The devices that would fence the node. Empty unless `ready`. */
+  readonly devices: readonly string[];
+}
+
+/** The first three are outages. `unpromoted`: replicas run, but none is promoted. `stalled`: commits wait for a replica. `reduced`: fewer instances run. */
+export type EffectKind = "down" | "unpromoted" | "stalled" | "promoted" | "moved" | "restarted" | "reduced";
+
+export interface Estimate {
+  readonly durationMs: number;
+  /** Some step has no recorded duration, and counts as 0. */
+  readonly isLowerBound: boolean;
+  /** "about 4 s", "at least 2 s" or "unknown". */
+  readonly text: string;
+}
+
+/** What happens to one service: a primitive, with all its instances if it is an anonymous clone. */
+export interface Effect {
+  readonly resource: string;
+  readonly kind: EffectKind;
+  /** The nodes that it leaves, or restarts on. */
+  readonly from: readonly string[];
+  /** The nodes that it arrives on. */
+  readonly to: readonly string[];
+  /** Completes a sentence that begins with the resource. */
+  readonly text: string;
+  /** Of an outage: why. Each completes "because ...". */
+  readonly reasons: readonly Finding[];
+  /** Absent for an outage, and if the service is not interrupted. */
+  readonly downtime?: Estimate;
+}
+
+export interface Step {
+  /** "detect", "fence", or an operation of a resource. */
+  readonly action: string;
+  readonly resource?: string;
+  readonly node: string;
+  /** Since the failure. */
+  readonly beginMs: number;
+  readonly durationMs: number;
+  /** `configured`: a timeout that has to pass. `none`: nothing is recorded. */
+  readonly source: "recorded" | "configured" | "none";
+}
+
+/** The longest interruption of a service that comes back. */
+export interface Downtime extends Estimate {
+  readonly resource: string;
+  /** The chain of steps from the failure until it is back. */
+  readonly steps: readonly Step[];
+}
+
+export interface NodeLoss {
+  readonly node: string;
+  /** The other nodes can act, and every service that runs now runs afterwards. */
+  readonly isSurvived: boolean;
+  /** The outcome in a sentence or two. */
+  readonly summary: string;
+  readonly quorum: QuorumOutlook;
+  readonly fencing: FencingOutlook;
+  /** Outages first. */
+  readonly effects: readonly Effect[];
+  readonly downtime?: Downtime;
+  /** Risks that do not change the verdict. */
+  readonly warnings: readonly Finding[];
+}
+
+export interface WhatIfReport {
+  readonly epochMs: number;
+  /** True if every loss in `losses` is. */
+  readonly isSurvived: boolean;
+  readonly summary: string;
+  /** One for each online node. */
+  readonly losses: readonly NodeLoss[];
+  readonly offlineNodes: readonly string[];
+  /** Services that should run or be promoted and are not. No loss is blamed for them. */
+  readonly alreadyDown: readonly string[];
+  /** What limits this prediction. */
+  readonly notes: readonly Finding[];
+}
+
+export function isOutage({ kind }: Pick<Effect, "kind">): boolean {
+  return kind === "down" || kind === "unpromoted" || kind === "stalled";
+}

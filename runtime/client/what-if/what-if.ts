@@ -1,0 +1,64 @@
+// What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence devices. Changes nothing.
+
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { findNode } from "../../model/edits/plan.ts";
+import type { StatusEvent } from "../../model/status/schema.ts";
+import { runInSlices } from "../../os/concurrency.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import type { Connection } from "../connection.ts";
+import { fencingStatus } from "../fencing.ts";
+import { queryReport } from "../session.ts";
+import type { JoinedReport, NamedNode } from "./survivors.ts";
+import type { WhatIfReport } from "./types.ts";
+
+const HISTORY_MS = 365 * 86_400_000;
+/** The node waits at most half of this for its peers. */
+const EVENTS_TIMEOUT_MS = 15_000;
+/** Failures are rare, so the latest events seldom include one. These find the events `departed` and `fenced`. */
+const FAILURE_TEXTS = ["is no longer a member", " is off: "];
+
+export interface WhatIfOptions {
+  /** Only the loss of this node. Default: of each online node. */
+  readonly node?: string | undefined;
+  /** False judges fence devices by their configuration alone. Reading them takes up to a minute if one hangs. */
+  readonly readDevices?: boolean | undefined;
+}
+
+/** @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined its cluster */
+export async function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
+  const report = await joinedReport(connection);
+  const only = options.node === undefined ? undefined : onlineNode(report, options.node);
+  const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
+  const [{ predict }, events, board] = await Promise.all([
+    // The scheduler is large.
+    import("./predict.ts"),
+    timedEvents(connection, report.epochMs),
+    readsDevices ? fencingStatus(connection) : undefined,
+  ]);
+  return runInSlices(predict({ report, events, board }, only));
+}
+
+async function joinedReport(connection: Connection): Promise<JoinedReport> {
+  const { standing, ...report } = await queryReport(connection);
+  if (standing !== undefined) return { ...report, standing };
+  throw refused("no-coordinator", `${report.node.name} has not joined its cluster yet. Try again in a moment.`);
+}
+
+function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): NamedNode {
+  const name = nodes.some((one) => one.name === wanted) ? wanted : orThrow(findNode(cib, wanted)).name;
+  const node = nodes.find((one) => one.name === name && standing.view.members.some(({ id }) => id === one.id));
+  if (node !== undefined) return node;
+  throw refused("not-found", `${name} is offline already. "systole status" shows the cluster without it.`);
+}
+
+/** One search after the other: a node serves only a few at once. */
+async function timedEvents(connection: Connection, untilEpochMs: number): Promise<StatusEvent[]> {
+  const query = { sinceEpochMs: Math.max(0, untilEpochMs - HISTORY_MS), untilEpochMs, limit: MAX_EVENTS };
+  const search = async (filter: { readonly text?: string }) =>
+    (await connection.call("events", { ...query, ...filter }, { timeoutMs: EVENTS_TIMEOUT_MS })).events;
+  const found = (await search({})).filter(({ kind }) => kind === "operation");
+  for (const text of FAILURE_TEXTS) found.push(...(await search({ text })).filter(({ kind }) => kind !== "operation"));
+  return found;
+}

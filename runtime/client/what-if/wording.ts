@@ -1,0 +1,95 @@
+// The sentences of a what-if report, shared by the command and the console.
+
+import type { ServiceChange } from "./changes.ts";
+import { type Effect, type EffectKind, type Estimate, isOutage, type NodeLoss } from "./types.ts";
+
+const MAX_NAMES = 3;
+
+export function someNames(names: readonly string[]): string {
+  if (names.length > MAX_NAMES + 1)
+    return `${names.slice(0, MAX_NAMES).join(", ")} and ${names.length - MAX_NAMES} more`;
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}
+
+export function estimate(durationMs: number, isLowerBound: boolean): Estimate {
+  const seconds = durationMs < 10_000 ? Math.round(durationMs / 100) / 10 : Math.round(durationMs / 1_000);
+  const time = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+  const rough = isLowerBound ? "unknown" : "under 0.1 s";
+  return { durationMs, isLowerBound, text: seconds === 0 ? rough : `${isLowerBound ? "at least" : "about"} ${time}` };
+}
+
+export function effectText({ kind, from, to, running }: ServiceChange, lost: string): string {
+  const [source, target] = [someNames(from), someNames(to)];
+  const texts: Readonly<Record<EffectKind, string>> = {
+    down: from.includes(lost) ? "stays down" : `stops on ${source}`,
+    unpromoted: "is not promoted anywhere",
+    stalled: "accepts no writes",
+    promoted: `is promoted on ${target}`,
+    moved: `moves from ${source} to ${target}`,
+    restarted: `restarts on ${source}`,
+    reduced: `keeps running on ${someNames(running)}`,
+  };
+  return texts[kind];
+}
+
+export function lossSummary(
+  { quorum, fencing, effects }: Pick<NodeLoss, "quorum" | "fencing" | "effects">,
+  canRecover: boolean,
+  blockage?: string,
+): string {
+  const outages = effects.filter(isOutage);
+  const names = someNames(outages.map(({ resource }) => resource));
+  if (!canRecover) {
+    const own = quorum.code === "kept" ? fencingCause(fencing.code) : QUORUM_CAUSES[quorum.code];
+    const cause = blockage === undefined ? own : `The ${blockage}`;
+    if (outages.length === 0) return `${cause}, so no service could be started or recovered afterwards.`;
+    return `${cause}, so ${names} ${outages.length === 1 ? "is" : "are"} down.`;
+  }
+  const [first] = outages;
+  if (first === undefined) return recoverySummary(effects);
+  if (outages.length > 1) return `${names} do not recover.`;
+  return `${first.resource} ${first.text}, because ${someNames(first.reasons.map(({ text }) => text))}.`;
+}
+
+const QUORUM_CAUSES = {
+  lost: "Quorum is lost",
+  "already-lost": "There is no quorum",
+  "last-node": "No other node is online",
+  unknown: "Quorum may be lost",
+} as const;
+
+function fencingCause(code: NodeLoss["fencing"]["code"]): string {
+  if (code === "disabled") return "Fencing is disabled and no majority remains";
+  if (code === "no-device") return "There is no fence device";
+  if (code === "device-stopped") return "Its fence device is stopped";
+  return code === "device-failing" ? "Its fence device fails" : "It cannot be fenced";
+}
+
+function recoverySummary(effects: readonly Effect[]): string {
+  const clause = (kind: EffectKind, plural: string): string[] => {
+    const same = effects.filter((effect) => effect.kind === kind);
+    const names = same.map(({ resource }) => resource);
+    if (same.length < 2) return same.map(({ resource, text }) => `${resource} ${text}`);
+    return [`${names.length > MAX_NAMES ? `${names.length} services` : someNames(names)} ${plural}`];
+  };
+  const clauses = [
+    ...clause("promoted", "are promoted"),
+    ...clause("moved", "move"),
+    ...clause("restarted", "restart"),
+  ];
+  return clauses.length === 0 ? "No service is interrupted." : `${clauses.join("; ")}.`;
+}
+
+export function reportSummary(losses: readonly NodeLoss[]): string {
+  const fatal = losses.filter(({ isSurvived }) => !isSurvived).map(({ node }) => node);
+  const [first, second] = losses;
+  if (fatal.length === 0)
+    return `The cluster survives the loss of ${second === undefined ? first?.node : "any one node"}.`;
+  if (second !== undefined && fatal.length === losses.length) return "The cluster cannot afford to lose any node.";
+  return `The cluster does not survive the loss of ${anyOf(fatal)}.`;
+}
+
+function anyOf(nodes: readonly string[]): string {
+  if (nodes.length > MAX_NAMES + 1) return `any of ${nodes.length} nodes: ${someNames(nodes)}`;
+  return someNames(nodes).replace(" and ", " or ");
+}

@@ -1,0 +1,30 @@
+// The notes of the edit form on attribute sets that it does not edit.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { settingNotes } from "../../../runtime/client/forms/resource.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { metaTarget } from "../../../runtime/model/edits/meta.ts";
+import { findResource } from "../../../runtime/model/edits/plan.ts";
+import { orThrow } from "../../../runtime/os/errors.ts";
+
+const set = (id: string) =>
+  `<instance_attributes id="${id}"><nvpair id="${id}-program" name="program" value="/bin/true"/></instance_attributes>`;
+const AGENT = 'class="ocf" provider="systole" type="process"';
+const CIB = parseXml(`<cib><configuration><resources>
+<template id="base" ${AGENT}>${set("of-template")}</template>
+<primitive id="other" ${AGENT}>${set("of-other")}</primitive>
+<primitive id="borrower" ${AGENT}><instance_attributes id-ref="of-other"/></primitive>
+<primitive id="heir" template="base"><instance_attributes id-ref="of-template"/></primitive>
+</resources></configuration></cib>`);
+
+function notesOf(id: string): string {
+  const place = orThrow(findResource(CIB, id));
+  return settingNotes(CIB, place, { ...metaTarget(place), set: "instance_attributes" }, ["program"]).join("\n");
+}
+
+test("a set of another resource is reported as ignored, and one of the template as competing", () => {
+  assert.match(notesOf("borrower"), /^The cluster ignores the set "of-other"[^\n]*$/);
+  assert.match(notesOf("heir"), /^The set "of-template" also sets program[^\n]*$/);
+  assert.equal(notesOf("other"), "");
+});

@@ -1,0 +1,255 @@
+// Quorum rules, the causes for which a node cannot be fenced, and the election of replicated databases.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { refusalOf } from "../../../../plugins/agents/shared/replication/rules.ts";
+import type { Snapshot } from "../../../../runtime/client/what-if/predict.ts";
+import { elect, type ReplicationRecord } from "../../../../runtime/client/what-if/replicas.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
+import { sharedRecordEdit } from "../../../../runtime/model/records/shared-record.ts";
+import { promiseEdits } from "../../../../runtime/model/watchdog.ts";
+import { NO_TIME } from "../../../../runtime/protocol/peer/power-status.ts";
+import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
+import { ARBITER } from "../../../../runtime/services/controller/voters.ts";
+import { formatFalseOff } from "../../../../runtime/services/fencer/trust.ts";
+import {
+  clone,
+  device,
+  lossOf,
+  pairs,
+  redacted,
+  SETTLE_MS,
+  type Setup,
+  service,
+  setAttribute,
+  setPair,
+  settledCluster,
+  snapshotOf,
+} from "./fixtures.ts";
+
+const WEB = { resources: service("web") };
+const OPTIONS = { timeout: 120_000 };
+
+function edited(snapshot: Snapshot, edits: readonly (CibEdit | undefined)[]): Snapshot {
+  const result = applyEdits(
+    snapshot.report.cib,
+    edits.flatMap((edit) => edit ?? []),
+  );
+  assert.ok(result.ok);
+  return { ...snapshot, report: { ...snapshot.report, cib: result.cib } };
+}
+
+test("two nodes keep quorum only by the two-node rule, the tie breaker or an arbiter", OPTIONS, () => {
+  const cluster = settledCluster({ ...WEB, count: 2 });
+  const quorum = { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false };
+  const codes = (snapshot: Snapshot) => ["n1", "n2"].map((node) => lossOf(snapshot, node).quorum.code).join(" ");
+  assert.equal(codes(snapshotOf(cluster)), "kept kept");
+  assert.equal(codes(snapshotOf(cluster, { quorum })), "lost lost");
+  assert.equal(codes(snapshotOf(cluster, { quorum: { ...quorum, autoTieBreaker: true } })), "lost kept");
+  const { quorum: _, ...older } = snapshotOf(cluster).report;
+  assert.equal(codes({ report: older, events: [] }), "unknown unknown");
+  const path = [
+    { name: "configuration" },
+    { name: "crm_config" },
+    { name: "cluster_property_set", id: "systole-cluster" },
+    { name: "nvpair", id: "arbiter" },
+  ];
+  const withArbiter = (reachable: boolean) =>
+    edited(snapshotOf(cluster, { quorum, arbiter: { votes: true, reachable, text: "" } }), [
+      { edit: "set", path, attributes: { name: ARBITER, value: "0123456789abcdef" } },
+    ]);
+  assert.equal(codes(withArbiter(true)), "kept kept");
+  assert.equal(codes(withArbiter(false)), "lost lost");
+});
+
+test("a node with most of the votes cannot be spared, nor can the only node", OPTIONS, () => {
+  const cluster = settledCluster(WEB);
+  const { standing, nodes } = snapshotOf(cluster).report;
+  const weighted = snapshotOf(cluster, {
+    nodes: nodes.map((node) => ({ ...node, votes: node.id === 1 ? 3 : 1 })),
+    standing: { ...standing, votes: 5, expectedVotes: 5 },
+  });
+  assert.deepEqual(
+    ["n1", "n2"].map((node) => lossOf(weighted, node).isSurvived),
+    [false, true],
+  );
+  const alone = lossOf(snapshotOf(settledCluster({ ...WEB, count: 1 })), "n1");
+  assert.deepEqual([alone.quorum.code, alone.isSurvived, alone.effects[0]?.kind], ["last-node", false, "down"]);
+});
+
+const TOPOLOGY = (...levels: readonly string[]): string =>
+  `<fencing-topology>${levels.map((devices, at) => `<fencing-level id="l${at}" target="n2" index="${at + 1}" devices="${devices}"/>`).join("")}</fencing-topology>`;
+const STOPPED = { "target-role": "Stopped" };
+const WATCHDOG = '<primitive id="dog" class="stonith" type="systole:watchdog"/>';
+
+test("each cause for which a node is not fenced has its own code", OPTIONS, () => {
+  const setups: Readonly<Record<string, Partial<Setup>>> = {
+    "no-device": { devices: "" },
+    "device-stopped": { devices: device("power", {}, STOPPED) },
+    "not-listed": { devices: device("power", { pcmk_host_list: "n1" }) },
+    "level-incomplete": { devices: device("left") + device("right", {}, STOPPED), sections: TOPOLOGY("left,right") },
+    watchdog: { devices: WATCHDOG },
+  };
+  for (const [code, setup] of Object.entries(setups)) {
+    const { fencing, isSurvived } = lossOf(snapshotOf(settledCluster({ ...WEB, ...setup })), "n2");
+    assert.deepEqual([fencing.code, isSurvived], [code, false]);
+  }
+});
+
+test("an armed watchdog fences, and takes its timeout", OPTIONS, () => {
+  const snapshot = snapshotOf(
+    settledCluster({ resources: service("a") + service("b") + service("c"), devices: WATCHDOG }),
+  );
+  const { fencing, downtime } = lossOf(
+    edited(snapshot, promiseEdits(snapshot.report.cib, "2", { totalMs: 15_000 })),
+    "n2",
+  );
+  assert.equal(fencing.code, "ready");
+  assert.equal(downtime?.steps.find(({ action }) => action === "fence")?.durationMs, 15_000);
+});
+
+test("without fencing, three nodes go on with a warning, and two do not", OPTIONS, () => {
+  const setup = { ...WEB, devices: "", properties: { "stonith-enabled": false } };
+  const three = lossOf(snapshotOf(settledCluster(setup)), "n2");
+  assert.deepEqual([three.isSurvived, three.warnings.map(({ code }) => code)], [true, ["fencing-disabled"]]);
+  const two = settledCluster({ ...setup, count: 2 });
+  assert.equal(lossOf(snapshotOf(two), "n2").isSurvived, false);
+  assert.equal(lossOf(snapshotOf(two, { acceptsLoss: true }), "n2").isSurvived, true);
+});
+
+test("a disabled service that still runs is a warning, not an outage", OPTIONS, () => {
+  const resources = service("web", { "target-role": "Started", "is-managed": true });
+  const meta = [{ name: "resources" }, { name: "primitive", id: "web" }, { name: "meta_attributes", id: "web-meta" }];
+  const cluster = settledCluster({ resources });
+  const outlook = (name: string, value: string) => {
+    setPair(cluster, meta, name, value);
+    cluster.run(SETTLE_MS);
+    const { isSurvived, effects, warnings } = lossOf(snapshotOf(cluster), cluster.where("web")[0] ?? assert.fail());
+    return [isSurvived, effects.map(({ kind }) => kind), warnings.map(({ code }) => code)];
+  };
+  assert.deepEqual(outlook("is-managed", "false"), [false, ["down"], []]);
+  assert.deepEqual(outlook("target-role", "Stopped"), [true, [], ["disabled-but-running"]]);
+});
+
+test("a node that only its BMC can fence gets a warning", OPTIONS, () => {
+  const bmc = device("bmc").replace("dummy", "redfish");
+  const warnings = (devices: string) =>
+    lossOf(snapshotOf(settledCluster({ ...WEB, devices })), "n2").warnings.map(({ code }) => code);
+  assert.deepEqual([warnings(bmc), warnings(bmc + device("pdu"))], [["bmc-only"], []]);
+});
+
+test("the reading of the node that would call a device decides", OPTIONS, () => {
+  const cluster = settledCluster({ ...WEB, devices: device("bmc") + device("pdu"), sections: TOPOLOGY("bmc", "pdu") });
+  type Reading = { readonly power: "on" | "off" } | { readonly problem: string };
+  const [on, broken] = [{ power: "on" }, { problem: "no route" }] as const;
+  const outcome = (
+    bmc: readonly Reading[],
+    pdu: readonly Reading[],
+    fencingProblems: readonly string[] = [],
+  ): string => {
+    const devices = Object.entries({ bmc, pdu }).map(([id, readings]) => ({
+      id,
+      type: "systole:dummy",
+      readings: readings.map((reading, at) => ({ from: at === 0 ? "n1" : "n3", tookMs: 1, ...reading })),
+    }));
+    const board = { nodes: [{ name: "n2", devices }], readers: ["n1", "n2", "n3"], silent: [] };
+    const { fencing, warnings } = lossOf({ ...snapshotOf(cluster, { fencingProblems }), board }, "n2");
+    return [fencing.code, ...fencing.devices, ...warnings.map(({ code }) => code)].join(" ");
+  };
+  assert.equal(outcome([on, on], [on, on]), "ready bmc");
+  assert.equal(outcome([on, broken], [on, on]), "ready bmc device-partly-failing");
+  assert.equal(outcome([broken, on], [on, on]), "ready pdu level-failing");
+  assert.equal(outcome([broken, on], [{ power: "off" }, on]), "device-failing");
+  assert.equal(outcome([{ problem: NO_TIME }, on], [on, on]), "ready bmc device-unread");
+  assert.equal(outcome([on, on], [on, on], [`${formatFalseOff("bmc", "n3")}.`]), "ready pdu level-failing");
+});
+
+/** n1 is the primary. A replica has the score that its agent gives it while the primary runs. */
+function database(
+  count: number,
+  state: Omit<ReplicationRecord, "primary">,
+  parameters = {},
+  empty: readonly string[] = [],
+): Snapshot {
+  const cluster = settledCluster({
+    count,
+    resources: clone("passdb", { promotable: true, notify: true }, pairs("instance_attributes", "more", parameters)),
+    after: (started) => setAttribute(started, 1, "master-passdb", "1000"),
+  });
+  const snapshot = snapshotOf(cluster);
+  const { cib } = snapshot.report;
+  const replicas = cluster.nodes
+    .slice(1)
+    .flatMap(({ id, name }) => [
+      attributeEdit(cib, `${id}`, "master-passdb", state.inSync.includes(name) ? "100" : "-1000000"),
+      attributeEdit(
+        cib,
+        `${id}`,
+        "replication-passdb",
+        JSON.stringify({ role: empty.includes(name) ? "empty" : "replica" }),
+      ),
+    ]);
+  const { report } = edited(snapshot, [
+    sharedRecordEdit(cib, "passdb", JSON.stringify({ primary: "n1", ...state })),
+    ...replicas,
+  ]);
+  return { ...snapshot, report: { ...report, cib: redacted(report.cib) } };
+}
+
+function fate(snapshot: Snapshot, node = "n1"): string {
+  const { effects, warnings } = lossOf(snapshot, node);
+  const { kind, to, reasons } = effects[0] ?? assert.fail();
+  return [kind, ...to, ...[...reasons, ...warnings].map(({ code }) => code)].join(" ");
+}
+
+test("a replicated database follows its record, not its present scores", OPTIONS, () => {
+  const followers = ["n2", "n3"];
+  assert.equal(fate(database(3, { acks: 0, followers, inSync: ["n3"] })), "promoted n3 asynchronous");
+  assert.equal(fate(database(3, { acks: 0, followers, inSync: [] })), "unpromoted out-of-sync");
+  assert.match(fate(database(3, { acks: 1, followers, inSync: [] })), /^promoted n[23]$/);
+  assert.equal(fate(database(3, { acks: 1, followers, inSync: ["n2"] }, {}, ["n3"])), "unpromoted followers-absent");
+});
+
+test("commits wait when the last synchronous replica is gone, unless that is only preferred", OPTIONS, () => {
+  const state = { acks: 1, followers: ["n2"], inSync: ["n2"] };
+  const strict = database(2, state, { synchronous: "on" });
+  assert.deepEqual([fate(strict, "n1"), fate(strict, "n2")], ["stalled n2 no-standby", "stalled no-standby"]);
+  assert.equal(lossOf(strict, "n2").isSurvived, false);
+  const lenient = database(2, state, { synchronous: "preferred" });
+  assert.deepEqual([fate(lenient, "n1"), fate(lenient, "n2")], ["promoted n2", "reduced"]);
+});
+
+test("the predicted election agrees with the agents' rules for every record of four nodes", () => {
+  const subsets = Array.from({ length: 8 }, (_, bits) => ["n2", "n3", "n4"].filter((__, at) => bits & (1 << at)));
+  const position = { database: "d", history: "h", offset: 10 };
+  for (const [acks, rival] of [[0], [1], [2], [0, "n2"]] as const) {
+    for (const followers of subsets.filter(({ length }) => length >= acks)) {
+      for (const inSync of subsets) {
+        for (const replicas of subsets) {
+          const record = {
+            ...position,
+            term: 1,
+            primary: "n1",
+            floor: 5,
+            isClosed: false,
+            joins: 0,
+            acks,
+            followers,
+            inSync,
+            ...(rival && { rival }),
+          };
+          const positions = new Map(replicas.map((node) => [node, position]));
+          const allowed = replicas.filter((node) => refusalOf(record, node, positions) === undefined);
+          const { qualified } = elect({ record, replicas });
+          const context = JSON.stringify({ record, replicas });
+          assert.equal(qualified.length > 0, allowed.length > 0, context);
+          assert.ok(
+            qualified.every((node) => allowed.includes(node)),
+            context,
+          );
+        }
+      }
+    }
+  }
+});
