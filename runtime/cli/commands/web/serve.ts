@@ -1,0 +1,77 @@
+// Runs the console's server until it receives a signal.
+
+import { fstatSync, readdirSync } from "node:fs";
+import { constants, getPriority, setPriority } from "node:os";
+import { EXIT, errorText } from "../../../os/errors.ts";
+import { TokenDirectory } from "../../../web/auth/token-directory.ts";
+import { LINK_LIFETIME_HOURS, startWeb } from "../../../web/server.ts";
+import { callerOf } from "../../caller.ts";
+import type { CliIo } from "../../io.ts";
+import { socketPath } from "../../options.ts";
+import { printResult, type SessionOptions } from "../../session.ts";
+import { type ListenFlags, parseListenAddress, readTlsFiles } from "../listen-flags.ts";
+
+export interface ServeFlags extends ListenFlags, SessionOptions {
+  readonly dir: string;
+  readonly link: boolean;
+}
+
+/** Returns the exit code on SIGINT or SIGTERM. Nothing needs closing: the server writes no file, and the node completes a change that it has accepted. */
+export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
+  const stopped = new Promise((resolve) => {
+    process.once("SIGTERM", resolve);
+    io.interrupted().addEventListener("abort", resolve);
+  });
+  const log = (text: string) => io.err(`${text}\n`);
+  const printsLink = flags.link && !writesToJournal(io);
+  const tokens = new TokenDirectory(flags.dir);
+  // A user who may not read the stored tokens can still run a console of their own.
+  const usesStored = !printsLink || tokens.isAccessible();
+  if (usesStored) tokens.list();
+  else log(`systole: This user may not read ${tokens.path}, so only the login link is valid.`);
+  const web = await startWeb({
+    ...parseListenAddress(flags.listen),
+    sockets: [socketPath(io, flags)],
+    tls: readTlsFiles(flags, "the console"),
+    findToken: (id) => (usesStored ? findOrLog(tokens, id, log) : undefined),
+    logAccess: log,
+    logError: log,
+  });
+  lowerPriority();
+  const link = printsLink ? web.loginLink(callerOf(io), "administrator") : undefined;
+  const howToLogIn =
+    link === undefined
+      ? 'To log in, create a token: "systole web token create NAME".'
+      : `This link logs in as an administrator, for ${LINK_LIFETIME_HOURS} hours or until Ctrl-C:\n\n  ${link}\n`;
+  printResult(io, flags, { url: web.url, link }, howToLogIn, [`The console listens on ${web.url}`]);
+  await stopped;
+  return EXIT.ok;
+}
+
+/** A token that cannot be read is not valid. The reason is for the log, not for whoever tries to log in. */
+function findOrLog(tokens: TokenDirectory, id: string, log: (text: string) => void) {
+  try {
+    return tokens.find(id);
+  } catch (error) {
+    log(errorText(error));
+    return undefined;
+  }
+}
+
+/** More people may read the journal than may change the cluster. The variable is inherited, so it counts only if it names this output. */
+function writesToJournal(io: CliIo): boolean {
+  const { dev, ino } = fstatSync(process.stdout.fd, { bigint: true });
+  return io.env["JOURNAL_STREAM"] === `${dev}:${ino}`;
+}
+
+/** The cluster's services come first. On Linux, each thread has its own priority. */
+function lowerPriority(): void {
+  const nice = Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL);
+  for (const thread of readdirSync("/proc/self/task")) {
+    try {
+      setPriority(Number(thread), nice);
+    } catch {
+      // The thread has ended.
+    }
+  }
+}

@@ -1,0 +1,154 @@
+// The buttons that views place. They render nothing for a reader or in a report, and are disabled while the page is stale.
+
+import type { ComponentChildren } from "preact";
+import type { LeftBehind, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
+import type { Action } from "../../web/actions/contract.ts";
+import { isAdministrator, snapshot } from "../data/state.ts";
+import { Icon } from "../ui/icon.tsx";
+import { CreateConstraintForm, EditConstraintForm } from "./constraint-form.tsx";
+import { MoreMenu, TaskButton } from "./menu.tsx";
+import { MoveForm } from "./move-form.tsx";
+import { CreateForm, EditForm } from "./resource-forms.tsx";
+import { allResources } from "./resources.ts";
+import type { Task } from "./task.ts";
+
+function forAdministrators<Props>(render: (props: Props) => ComponentChildren) {
+  return (props: Props) => (isAdministrator.value ? render(props) : null);
+}
+
+function button(text: ComponentChildren, opens: Task, classes = "") {
+  return (
+    <TaskButton opens={opens} class={classes}>
+      {text}
+    </TaskButton>
+  );
+}
+
+export const ResourceActions = forAdministrators(({ resource: status }: { resource: ResourceStatus }) => {
+  const { id: resource, disabled, orphan, agent } = status;
+  if (orphan) return <CleanupButton resource={resource} />;
+  const kind = agent?.startsWith("stonith:") ? "fence-device" : "resource-agent";
+  const isActive = allResources([status]).some(({ activities }) => activities.some(({ role }) => role !== "Stopped"));
+  const simple = (verb: string, action: "start" | "stop" | "restart" | "cleanup") =>
+    button(verb, { title: `${verb} ${resource}`, action: { action, resource } });
+  return (
+    <>
+      {disabled ? simple("Start", "start") : simple("Stop", "stop")}
+      {isActive && simple("Restart", "restart")}
+      {button("Move", { title: `Move ${resource}`, form: (props) => <MoveForm {...props} resource={status} /> })}
+      {button("Edit", {
+        title: `Edit ${resource}`,
+        form: (props) => <EditForm {...props} kind={kind} resource={resource} />,
+      })}
+      <MoreMenu of={resource}>
+        {simple("Clean up", "cleanup")}
+        {button("Clear moves", { title: `Clear the moves of ${resource}`, action: { action: "clear", resource } })}
+        {button("Delete", { title: `Delete ${resource}`, action: { action: "delete", kind, resource } }, "danger")}
+      </MoreMenu>
+    </>
+  );
+});
+
+export const CleanupButton = forAdministrators(({ resource }: { resource: string }) =>
+  button("Clean up", { title: `Clean up ${resource}`, action: { action: "cleanup", resource } }, "small"),
+);
+
+export const NodeActions = forAdministrators(({ node: { name: node, standby, maintenance } }: { node: NodeStatus }) => (
+  <>
+    {standby
+      ? button("End standby", { title: `End the standby of ${node}`, action: { action: "online", node } }, "small")
+      : button("Standby", { title: `Put ${node} in standby`, action: { action: "standby", node } }, "small")}
+    <MoreMenu of={node} isSmall>
+      {maintenanceButton(!maintenance, node)}
+      {button(
+        "Fence: power off",
+        { title: `Power ${node} off`, action: { action: "fence", node, power: "off" } },
+        "danger",
+      )}
+      {button(
+        "Fence: reboot",
+        { title: `Reboot ${node}`, action: { action: "fence", node, power: "reboot" } },
+        "danger",
+      )}
+    </MoreMenu>
+  </>
+));
+
+/** Maintenance of the whole cluster. */
+export const ClusterActions = forAdministrators(() => maintenanceButton(!snapshot.value?.status.maintenance));
+
+function maintenanceButton(enabled: boolean, node?: string) {
+  const text = enabled ? "Start maintenance" : "End maintenance";
+  const action: Action = { action: "maintenance", enabled, ...(node && { node }) };
+  return button(text, { title: `${text} of ${node ?? "the cluster"}`, action });
+}
+
+/** Ends a move, standby or maintenance. A stop of the whole cluster is ended on the command line. */
+export const LeftBehindAction = forAdministrators(({ item }: { item: LeftBehind }) => {
+  const action = actionOf(item.command);
+  const text = item.kind === "move" ? "Clear move" : `End ${item.kind}`;
+  return action && button(text, { title: `${text}: ${item.text}`, action }, "small");
+});
+
+/** The status names the remedy only as a command. */
+function actionOf(command: string): Action | undefined {
+  if (command.includes("'")) return undefined;
+  const [, noun, verb = "", name = "", value = "", meta = ""] = command.split(" ");
+  if (noun === "online") return { action: "online", node: verb };
+  if (noun === "maintenance") return { action: "maintenance", enabled: false, ...(value && { node: value }) };
+  if (verb === "clear") return { action: "clear", resource: name };
+  if (verb !== "update") return undefined;
+  return {
+    action: "update",
+    kind: "resource-agent",
+    resource: name,
+    parameters: {},
+    meta: { [meta.replace("=", "")]: "" },
+  };
+}
+
+function createButton(noun: string, form: Extract<Task, { form: unknown }>["form"], classes?: string) {
+  const text = (
+    <>
+      <Icon name="plus" /> Add {noun}
+    </>
+  );
+  return button(text, { title: `Add a ${noun}`, form }, classes);
+}
+
+export const CreateResourceButton = forAdministrators(() =>
+  createButton("resource", (props) => <CreateForm {...props} kind="resource-agent" />, "primary"),
+);
+
+export const CreateFenceDeviceButton = forAdministrators(() =>
+  createButton("fence device", (props) => <CreateForm {...props} kind="fence-device" />),
+);
+
+export const CreateConstraintButton = forAdministrators(({ resource }: { resource?: string }) =>
+  createButton("constraint", (props) => <CreateConstraintForm {...props} resource={resource} />, resource && "small"),
+);
+
+/** Edit and delete. */
+export const ConstraintActions = forAdministrators(({ id }: { id: string }) => (
+  <span class="action-buttons">
+    {button(
+      "Edit",
+      { title: `Edit the constraint ${id}`, form: (props) => <EditConstraintForm {...props} id={id} /> },
+      "small",
+    )}
+    {button(
+      "Delete",
+      { title: `Delete the constraint ${id}`, action: { action: "remove-constraint", id } },
+      "small danger",
+    )}
+  </span>
+));
+
+export const UndoButton = forAdministrators(({ number }: { number: number }) => {
+  const text = (
+    <>
+      <Icon name="undo" /> Undo
+    </>
+  );
+  return button(text, { title: `Undo change ${number}`, action: { action: "undo", number } }, "small");
+});

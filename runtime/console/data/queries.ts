@@ -1,0 +1,98 @@
+// Reads the server's queries (runtime/web/queries/) from a view.
+
+import { useEffect, useMemo, useState } from "preact/hooks";
+import type { ApiFailure } from "../../web/contract.ts";
+import type { QueryName, QueryParams, QueryResult } from "../../web/queries/table.ts";
+import { failureOf, request } from "./http.ts";
+import { freshness } from "./state.ts";
+
+export type Ask = <Name extends QueryName>(name: Name, params: QueryParams<Name>) => Promise<QueryResult<Name>>;
+
+let ask: Ask = (name, params) => request(`query/${name}`, params);
+
+/** Replaces the server, in a report. */
+export function answerWith(other: Ask): void {
+  ask = other;
+}
+
+export function query<Name extends QueryName>(name: Name, params: QueryParams<Name>): Promise<QueryResult<Name>> {
+  return ask(name, params);
+}
+
+export interface QueryState<Result> {
+  /** The latest result for these parameters. It stays during a reload, and after a failed one. */
+  readonly data: Result | undefined;
+  readonly failure: ApiFailure | undefined;
+  readonly loading: boolean;
+  reload(): void;
+}
+
+/** A burst of changes causes at most one request in this time. */
+const MIN_INTERVAL_MS = 250;
+
+/** Loads again when `version` changes, and after a lost connection. Requests never overlap. */
+export function useQuery<Name extends QueryName>(
+  name: Name,
+  params: QueryParams<Name>,
+  version: string | number = "",
+): QueryState<QueryResult<Name>> {
+  const [, setRenders] = useState(0);
+  const loader = useMemo(
+    () =>
+      new Loader(
+        () => query(name, params),
+        () => setRenders((count) => count + 1),
+      ),
+    [name, JSON.stringify(params)],
+  );
+  const isStale = freshness.value.state === "stale";
+  useEffect(() => (isStale && loader.data !== undefined ? undefined : loader.reload()), [loader, version, isStale]);
+  useEffect(() => () => loader.dispose(), [loader]);
+  return { data: loader.data, failure: loader.failure, loading: loader.loading, reload: () => loader.reload() };
+}
+
+class Loader<Result> {
+  data: Result | undefined;
+  failure: ApiFailure | undefined;
+  loading = true;
+  #running = false;
+  #wanted = false;
+  readonly #load: () => Promise<Result>;
+  readonly #notify: () => void;
+
+  constructor(load: () => Promise<Result>, notify: () => void) {
+    this.#load = load;
+    this.#notify = notify;
+  }
+
+  reload(): void {
+    this.#wanted = true;
+    this.loading = true;
+    this.#notify();
+    if (!this.#running) void this.#run();
+  }
+
+  dispose(): void {
+    this.#wanted = false;
+  }
+
+  async #run(): Promise<void> {
+    this.#running = true;
+    while (this.#wanted) {
+      this.#wanted = false;
+      const startedMs = performance.now();
+      try {
+        this.data = await this.#load();
+        this.failure = undefined;
+      } catch (error) {
+        this.failure = failureOf(error);
+      }
+      this.loading = this.#wanted;
+      this.#notify();
+      // An expensive query leaves the node idle for as long as it took.
+      const pauseMs = Math.max(MIN_INTERVAL_MS, performance.now() - startedMs);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+    this.#running = false;
+  }
+}

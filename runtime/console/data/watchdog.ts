@@ -1,0 +1,41 @@
+// Notices that the feed has fallen silent or behind. The browser reports neither: a frozen server and a dead network leave the stream open.
+
+export const TICK_MS = 500;
+/** The server pings every second. Silence is counted in ticks, so a page that is itself busy does not blame the server. */
+const SILENT_TICKS = 8;
+/** A longer gap between two ticks means that the computer has slept, and a longer delay that the network cannot keep up. */
+const MAX_DELAY_MS = 10_000;
+/** Per ping: far more than two clocks drift apart in a second. */
+const DRIFT_MS = 1;
+
+export type Outage = "silent" | "behind";
+
+/** For one stream. It takes the wall clock, because the monotonic one stands still while a computer sleeps. */
+export class Watchdog {
+  #silentTicks = 0;
+  #tickEpochMs: number;
+  /** The difference between the clocks, from the fastest ping. */
+  #offsetMs = Number.POSITIVE_INFINITY;
+
+  constructor(nowEpochMs: number) {
+    this.#tickEpochMs = nowEpochMs;
+  }
+
+  tick(nowEpochMs: number): Outage | undefined {
+    const gapMs = nowEpochMs - this.#tickEpochMs;
+    this.#tickEpochMs = nowEpochMs;
+    this.#silentTicks += 1;
+    if (gapMs > MAX_DELAY_MS) return "behind";
+    return this.#silentTicks >= SILENT_TICKS ? "silent" : undefined;
+  }
+
+  received(): void {
+    this.#silentTicks = 0;
+  }
+
+  ping(sentEpochMs: number, nowEpochMs: number): Outage | undefined {
+    const offsetMs = nowEpochMs - sentEpochMs;
+    this.#offsetMs = Math.min(this.#offsetMs + DRIFT_MS, offsetMs);
+    return offsetMs - this.#offsetMs > MAX_DELAY_MS ? "behind" : undefined;
+  }
+}

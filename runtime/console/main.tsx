@@ -1,0 +1,13 @@
+// The entry point of the console's page. See docs/internals/console.md.
+
+import "./ui/base.css";
+import "./ui/components.css";
+import { startLive } from "./shell/start-live.tsx";
+import { startReport } from "./shell/start-report.tsx";
+import { restoreTheme } from "./shell/theme.tsx";
+
+restoreTheme();
+const root = document.getElementById("app") ?? document.body;
+const report = document.getElementById("report")?.textContent;
+if (report) startReport(root, report);
+else void startLive(root);

@@ -1,0 +1,100 @@
+// The frame around the views: navigation, connection state and the dialog of changes.
+
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { ActionDialog } from "../actions/dialog.tsx";
+import { href, route } from "../data/route.ts";
+import { freshness, snapshot } from "../data/state.ts";
+import { Time } from "../ui/format.tsx";
+import { Icon } from "../ui/icon.tsx";
+import { Badge, Callout, Loading } from "../ui/status.tsx";
+import { Account } from "./account.tsx";
+import { Banners } from "./banners.tsx";
+import { CurrentView, SECTIONS } from "./sections.tsx";
+import { ThemeButton } from "./theme.tsx";
+import "./shell.css";
+
+export function Shell() {
+  const main = useRef<HTMLElement>(null);
+  const { section, id } = route.value;
+  const path = href(section, id);
+  const shownPath = useRef(path);
+  useEffect(() => {
+    if (shownPath.current === path) return;
+    shownPath.current = path;
+    // As after a page load: the keyboard and screen readers continue in the new content.
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [path]);
+  return (
+    <div class="shell">
+      <header class="sidebar">
+        <button type="button" class="skip-link" onClick={() => main.current?.focus()}>
+          Skip to the content
+        </button>
+        <Brand />
+        <nav aria-label="Sections">
+          {SECTIONS.map(({ paths, title, icon }) => (
+            <a key={title} href={href(paths[0])} aria-current={paths.includes(section) ? "page" : undefined}>
+              <Icon name={icon} />
+              {title}
+            </a>
+          ))}
+        </nav>
+        <div class="sidebar-footer">
+          <Connection />
+          <Account />
+        </div>
+      </header>
+      <div>
+        <Banners />
+        <main ref={main} tabIndex={-1} class={freshness.value.state === "stale" ? "stale" : undefined}>
+          <Content key={path} />
+        </main>
+      </div>
+      <ActionDialog />
+    </div>
+  );
+}
+
+function Brand() {
+  return (
+    <div class="brand">
+      <Icon name="pulse" />
+      <div>
+        <strong>Systole</strong>
+        <p class="muted small-text">{snapshot.value?.status.cluster}</p>
+      </div>
+      <ThemeButton />
+    </div>
+  );
+}
+
+function Connection() {
+  const current = freshness.value;
+  if (current.state === "live") return <Badge tone="good">Live from {current.node}</Badge>;
+  if (current.state === "stale") return <Badge tone="bad">Not live</Badge>;
+  if (current.state === "connecting") return <Badge tone="busy">Connecting</Badge>;
+  return (
+    <Badge tone="neutral" icon="clock">
+      Report, <Time epochMs={snapshot.value?.status.epochMs ?? 0} />
+    </Badge>
+  );
+}
+
+/** A view that throws must not leave its last state on the screen. */
+function Content() {
+  const [error] = useErrorBoundary((cause) => console.error(cause));
+  if (error) {
+    return (
+      <Callout tone="bad" title="This view cannot be shown. This is a bug in the console.">
+        {String(error)}
+      </Callout>
+    );
+  }
+  const current = snapshot.value;
+  return current === undefined ? (
+    <Loading text="Waiting for the node" />
+  ) : (
+    <CurrentView route={route.value} snapshot={current} />
+  );
+}

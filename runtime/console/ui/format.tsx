@@ -1,0 +1,50 @@
+// Formats durations, counts and times. The overview uses no Intl, whose first use takes a browser 100 to 200 ms.
+
+export function duration(ms: number): string {
+  if (ms < 999.5) return `${Math.round(ms)} ms`;
+  if (ms < 59_950) return `${(ms / 1_000).toFixed(1).replace(/\.0$/, "")} s`;
+  const seconds = Math.round(ms / 1_000);
+  if (seconds < 3_600) return twoUnits(seconds, 60, "min", "s");
+  if (seconds < 86_400) return twoUnits(Math.floor(seconds / 60), 60, "h", "min");
+  return twoUnits(Math.floor(seconds / 3_600), 24, "d", "h");
+}
+
+function twoUnits(small: number, ratio: number, largeUnit: string, smallUnit: string): string {
+  const rest = small % ratio;
+  return `${Math.floor(small / ratio)} ${largeUnit}${rest === 0 ? "" : ` ${rest} ${smallUnit}`}`;
+}
+
+/** `12,345`, of a whole number. */
+export function thousands(count: number): string {
+  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** `3 nodes`, `1 node`. */
+export function counted(count: number, noun: string, plural = `${noun}s`): string {
+  return `${thousands(count)} ${count === 1 ? noun : plural}`;
+}
+
+let collator: Intl.Collator | undefined;
+
+/** Sorts `n2` before `n10`. */
+export function compareNames(a: string, b: string): number {
+  collator ??= new Intl.Collator("en", { numeric: true });
+  return collator.compare(a, b);
+}
+
+/** `09:05:00`, in the browser's time zone. */
+export function clock(date: Date): string {
+  return date.toTimeString().slice(0, 8);
+}
+
+/** In the browser's time zone, with the date unless it is today. */
+export function Time({ epochMs }: { epochMs: number }) {
+  const date = new Date(epochMs);
+  const day = date.toDateString();
+  const [, month] = day.split(" ");
+  return (
+    <time dateTime={date.toISOString()} title={date.toString()}>
+      {day === new Date().toDateString() ? clock(date) : `${month} ${date.getDate()}, ${clock(date)}`}
+    </time>
+  );
+}

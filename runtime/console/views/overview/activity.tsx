@@ -1,0 +1,96 @@
+// What the cluster is doing now, and its latest events.
+
+import type { ClusterStatus, StatusEvent, TransitionStatus } from "../../../model/status/schema.ts";
+import { useQuery } from "../../data/queries.ts";
+import { href } from "../../data/route.ts";
+import { liveEvents } from "../../data/state.ts";
+import { ResourceLink } from "../../ui/controls.tsx";
+import { duration, Time, thousands } from "../../ui/format.tsx";
+import { Icon } from "../../ui/icon.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { Failure } from "../../ui/status.tsx";
+
+const MAX_EVENTS = 9;
+const MAX_PENDING = 4;
+const TONES = { info: "neutral", warning: "warn", error: "bad" } as const;
+
+export function Activity({ status }: { status: ClusterStatus }) {
+  return (
+    <Card title="Activity" aside={<a href={href("timeline")}>Timeline</a>} flush>
+      <InProgress status={status} />
+      <Events observer={status.localNode} />
+    </Card>
+  );
+}
+
+function InProgress({ status: { transition, inFlight } }: { status: ClusterStatus }) {
+  if (transition === undefined && inFlight.length === 0) return null;
+  const moves = transition?.moves ?? [];
+  const hidden = Math.max(0, moves.length - MAX_PENDING) + Math.max(0, inFlight.length - MAX_PENDING);
+  return (
+    <div class="overview-progress">
+      {transition !== undefined && <Transition transition={transition} />}
+      <ul>
+        {moves.slice(0, MAX_PENDING).map(({ resource, from, to, step }) => (
+          <li key={resource}>
+            <ResourceLink id={resource} /> moves from {from} to {to} <span class="muted">{step}</span>
+          </li>
+        ))}
+        {inFlight.slice(0, MAX_PENDING).map(({ what, sinceMs }) => (
+          <li key={what}>
+            {what} <span class="muted number">{duration(sinceMs)}</span>
+          </li>
+        ))}
+        {hidden > 0 && <li class="muted">and {thousands(hidden)} more</li>}
+      </ul>
+    </div>
+  );
+}
+
+function Transition({ transition: { number, actions, confirmed, reason } }: { transition: TransitionStatus }) {
+  return (
+    <>
+      <div class="row">
+        <Icon name="busy" />
+        <strong>Transition {number}</strong>
+        <span class="muted number">{actions === 0 ? "being planned" : `${confirmed} of ${actions} actions done`}</span>
+      </div>
+      <progress aria-label="Actions done" max={Math.max(actions, 1)} value={confirmed} />
+      {reason !== "" && <p>Cause: {reason}</p>}
+    </>
+  );
+}
+
+function Events({ observer }: { observer: string | undefined }) {
+  const { data = [], failure, loading } = useQuery("recentEvents", {}, observer);
+  // Earlier pushes may be those of another node, which has its own record of the same events.
+  const sinceMs = data.at(-1)?.epochMs ?? 0;
+  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter(({ epochMs }) => epochMs >= sinceMs)]);
+  if (events.length === 0 && failure !== undefined) return <Failure failure={failure} />;
+  if (events.length === 0) return <p class="loading">{loading ? "Loading…" : "No events yet."}</p>;
+  return (
+    <ol class="overview-events" aria-label="Latest events, newest first">
+      {events.map(([key, { epochMs, severity, text }]) => (
+        <li key={key} class={`tone-${TONES[severity]}`}>
+          <Time epochMs={epochMs} />
+          <span class="overview-event-mark">
+            {severity !== "info" && <Icon name={TONES[severity]} />}
+            {severity !== "info" && <span class="visually-hidden">{severity}</span>}
+          </span>
+          <span class="overview-event-text" title={text}>
+            {text}
+          </span>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** Newest first, by key. The query and the feed overlap. */
+function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {
+  const unique = new Map(events.map((event) => [`${event.epochMs} ${event.text}`, event]));
+  return [...unique]
+    .sort(([, a], [, b]) => a.epochMs - b.epochMs)
+    .slice(-MAX_EVENTS)
+    .reverse();
+}

@@ -1,0 +1,85 @@
+// The cluster's health in one line, above the counts of its nodes, resources, votes and fence devices.
+
+import type { ComponentChildren } from "preact";
+import type { Snapshot } from "../../../web/contract.ts";
+import { href } from "../../data/route.ts";
+import { counted, thousands } from "../../ui/format.tsx";
+import { Icon } from "../../ui/icon.tsx";
+
+const LEVELS = { good: "Healthy", warn: "Warning", bad: "Critical" } as const;
+
+export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snapshot }) {
+  const { quorum, fencing } = status;
+  const nodes = status.nodes.filter(({ kind }) => kind !== "ping");
+  const online = nodes.filter(({ state }) => state === "online").length;
+  const total = health.resources.reduce((sum, { count }) => sum + count, 0);
+  const running = health.resources.find(({ word }) => word === "running")?.count ?? 0;
+  const others = health.resources.filter(({ word }) => word !== "running");
+  const unfenceable = nodes.filter((node) => node.unfenceable !== undefined).length;
+  return (
+    <section class={`card overview-health tone-${health.tone}`} aria-label="Health">
+      <div class="overview-headline" role="status">
+        <Icon name={health.tone} />
+        <h2>
+          <span class="visually-hidden">{LEVELS[health.tone]}: </span>
+          {health.headline}
+        </h2>
+        {health.problems > 1 && <span>{counted(health.problems, "problem")}</span>}
+      </div>
+      <div class="overview-stats">
+        <Stat name="Nodes" section="nodes" value={online} of={nodes.length} unit="online">
+          {status.coordinator === undefined ? "No coordinator yet" : `Coordinator ${status.coordinator}`}
+        </Stat>
+        <Stat name="Resources" section="resources" value={running} of={total} unit="running">
+          {others.map(({ word, count }) => `${thousands(count)} ${word}`).join(", ") ||
+            (total === 0 ? "None configured" : "None stopped or failed")}
+        </Stat>
+        <Stat
+          name="Quorum"
+          section="nodes"
+          value={quorum.votes}
+          of={quorum.expectedVotes}
+          unit={quorum.expectedVotes === 1 ? "vote" : "votes"}
+        >
+          {quorum.established ? (quorum.quorate ? "Quorate" : "No quorum") : "Joining the cluster"}
+        </Stat>
+        <Stat
+          name="Fencing"
+          section="nodes"
+          value={fencing.devices}
+          unit={fencing.devices === 1 ? "device" : "devices"}
+        >
+          {fencingText(fencing, unfenceable)}
+        </Stat>
+      </div>
+    </section>
+  );
+}
+
+function fencingText({ enabled, devices }: Snapshot["status"]["fencing"], unfenceable: number): string {
+  if (!enabled) return "Disabled";
+  if (devices === 0) return "None configured";
+  return unfenceable === 0 ? "Configured for every node" : `${counted(unfenceable, "node")} not covered`;
+}
+
+interface StatProps {
+  name: string;
+  section: string;
+  value: number;
+  of?: number;
+  unit: string;
+  children: ComponentChildren;
+}
+
+function Stat({ name, section, value, of, unit, children }: StatProps) {
+  return (
+    <a class="overview-stat" href={href(section)}>
+      <span class="overview-stat-name">{name}</span>
+      <span>
+        <strong>{thousands(value)}</strong> {of !== undefined && `of ${thousands(of)} `}
+        {unit}
+      </span>
+      <span class="muted small-text">{children}</span>
+    </a>
+  );
+}

@@ -1,0 +1,66 @@
+// The failures of a resource that have not been cleaned up.
+
+import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../../model/status/schema.ts";
+import { CleanupButton } from "../../actions/buttons.tsx";
+import { NodeLink, usePaged } from "../../ui/controls.tsx";
+import { counted, duration, Time } from "../../ui/format.tsx";
+import { Icon } from "../../ui/icon.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { concerning } from "./reload-key.ts";
+
+/** The count that stands for INFINITY. */
+const UNTIL_CLEANUP = 1_000_000;
+
+export function Failures({ resource, status }: { resource: ResourceStatus; status: ClusterStatus }) {
+  const isOwn = concerning(resource);
+  const counts = status.failures.filter(isOwn);
+  const operations = status.failedOperations
+    .filter(isOwn)
+    .sort((a, b) => (b.epochSeconds ?? 0) - (a.epochSeconds ?? 0));
+  const places = Map.groupBy([...operations, ...counts], (one) => `${one.resource} ${one.node}`);
+  const [shown, more] = usePaged([...places], 5);
+  if (shown.length === 0) return null;
+  return (
+    <Card title="Failures" aside={<CleanupButton resource={resource.id} />} flush>
+      <ul class="list">
+        {shown.map(([key, all]) => (
+          <li key={key} class="resource-failure">
+            <Icon name="bad" />
+            <div class="resource-text">
+              <strong>
+                {all[0]?.resource} on <NodeLink name={all[0]?.node ?? ""} />
+              </strong>
+              {all.map((one, index) =>
+                "count" in one ? <p key={index}>{countText(one)}</p> : <Failed key={index} operation={one} />,
+              )}
+            </div>
+          </li>
+        ))}
+      </ul>
+      {more}
+    </Card>
+  );
+}
+
+function Failed({ operation: failed }: { operation: FailedOperation }) {
+  const { operation, intervalMs, result, rc, reason, epochSeconds, execTimeMs } = failed;
+  return (
+    <>
+      <p>
+        The {operation}
+        {intervalMs > 0 && ` (every ${duration(intervalMs)})`} failed: {result}{" "}
+        <span class="muted">
+          · exit code {rc}
+          {execTimeMs !== undefined && ` · after ${duration(execTimeMs)}`}
+          {epochSeconds !== undefined && [" · ", <Time key="time" epochMs={epochSeconds * 1_000} />]}
+        </span>
+      </p>
+      {reason !== "" && <pre>{reason}</pre>}
+    </>
+  );
+}
+
+function countText({ count, threshold = 0 }: Failure): string {
+  if (count >= UNTIL_CLEANUP) return "It is banned from this node. Fix the cause, then clean it up.";
+  return `${counted(count, "failure")} on this node${threshold > 0 ? `; it is banned from it at ${threshold}` : ""}.`;
+}

@@ -1,0 +1,9 @@
+// What every view is given.
+
+import type { Snapshot } from "../../web/contract.ts";
+import type { Route } from "../data/route.ts";
+
+export interface ViewProps {
+  readonly route: Route;
+  readonly snapshot: Snapshot;
+}

@@ -1,0 +1,122 @@
+// The requests and responses below /api/action/.
+
+import * as Type from "typebox";
+import type { RedactedDiff } from "../../client/change/redacted-diff.ts";
+import { ConstraintSchema } from "../../client/forms/constraint.ts";
+
+const closed = { additionalProperties: false };
+const optional = Type.Optional;
+/** One object: neither a pattern that selects several, nor a flag on the command line. */
+const name = Type.String({ pattern: "^[^\\s*-][^\\s*]*$", maxLength: 256 });
+/** In an update, an empty value deletes the name. */
+const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), closed);
+const kind = Type.Enum(["resource-agent", "fence-device"]);
+
+function action<Name extends string, Members extends Type.TProperties>(action: Name, members: Members) {
+  return Type.Object({ action: Type.Literal(action), ...members }, closed);
+}
+
+const ActionSchema = Type.Union([
+  action("start", { resource: name }),
+  action("stop", { resource: name }),
+  action("restart", { resource: name }),
+  action("move", {
+    resource: name,
+    to: optional(name),
+    from: optional(name),
+    promoted: optional(Type.Boolean()),
+    lifetime: optional(name),
+  }),
+  action("clear", { resource: name }),
+  action("cleanup", { resource: name }),
+  action("standby", { node: name }),
+  action("online", { node: name }),
+  action("maintenance", { enabled: Type.Boolean(), node: optional(name) }),
+  action("fence", { node: name, power: Type.Enum(["off", "reboot"]) }),
+  action("create", {
+    kind,
+    resource: name,
+    agent: name,
+    parameters: pairs,
+    meta: pairs,
+    monitor: optional(name),
+    group: optional(name),
+    clone: optional(Type.Enum(["clone", "promotable"])),
+    disabled: optional(Type.Boolean()),
+  }),
+  action("update", {
+    kind,
+    resource: name,
+    parameters: pairs,
+    meta: pairs,
+    monitor: optional(Type.Union([name, Type.Literal(false)])),
+  }),
+  action("delete", { kind, resource: name, force: optional(Type.Boolean()) }),
+  action("add-constraint", { constraint: ConstraintSchema, id: optional(name) }),
+  action("remove-constraint", { id: name }),
+  action("undo", { number: Type.Integer({ minimum: 1 }) }),
+]);
+export type Action = Type.Static<typeof ActionSchema>;
+export type ActionOf<Name extends Action["action"]> = Extract<Action, { action: Name }>;
+
+export const PreviewRequestSchema = Type.Object(
+  {
+    action: ActionSchema,
+    /** The configuration that an edit form was filled from. */
+    base: optional(Type.Object({ adminEpoch: Type.Integer(), epoch: Type.Integer() }, closed)),
+  },
+  closed,
+);
+export type PreviewRequest = Type.Static<typeof PreviewRequestSchema>;
+
+export const ApplyRequestSchema = Type.Object(
+  {
+    id: Type.String(),
+    reason: optional(Type.String({ minLength: 1, maxLength: 400 })),
+    /** What the operator has typed, if the preview asks for a `confirmation`. */
+    confirmation: optional(Type.String()),
+  },
+  closed,
+);
+export type ApplyRequest = Type.Static<typeof ApplyRequestSchema>;
+
+export const OutcomeRequestSchema = Type.Object({ id: Type.String() }, closed);
+
+/** One thing that the cluster will do. */
+export interface Step {
+  readonly verb: string;
+  readonly subject: string;
+  readonly detail: string;
+  /** Users of the service notice it. */
+  readonly interrupts: boolean;
+  /** Absent if the service stays stopped, or has no recorded durations. */
+  readonly downtimeMs?: number;
+}
+
+/** Redacted. */
+export interface ActionPreview {
+  readonly command: string;
+  /** Set if there is nothing to do: why. */
+  readonly unchanged?: string;
+  /** Absent for an action that is no change of the configuration. */
+  readonly diff?: RedactedDiff;
+  readonly steps: readonly Step[];
+  readonly risks: readonly { readonly code: string; readonly text: string }[];
+  readonly warnings: readonly string[];
+  readonly notes: readonly string[];
+  /** An agent refuses the change. */
+  readonly veto?: string;
+  /** The text that the operator has to type. */
+  readonly confirmation?: string;
+}
+
+/** `id` stands for exactly this preview in the other requests. */
+export type PreviewResponse = ActionPreview & { readonly id: string };
+
+/** `stale` and `refused`: not applied. `failed`: applied, without the intended result. */
+export interface Outcome {
+  readonly state: "running" | "done" | "stale" | "refused" | "failed" | "unknown";
+  readonly code?: string;
+  readonly text: string;
+  readonly details: readonly string[];
+}

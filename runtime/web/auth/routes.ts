@@ -1,0 +1,89 @@
+// Login and logout, and the guard in front of every other route below /api.
+
+import { createHash } from "node:crypto";
+import type { ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { type Context, Hono, type MiddlewareHandler } from "hono";
+import { deleteCookie, getCookie, setCookie } from "hono/cookie";
+import * as Type from "typebox";
+import { SystoleError } from "../../os/errors.ts";
+import type { ServerEnv } from "../context.ts";
+import { checkedInput } from "../input.ts";
+import { jsonBody } from "../json-body.ts";
+import type { Session, Sessions } from "./sessions.ts";
+
+/** Every other route needs an administrator, also one that is added later. */
+const READER_ROUTES = /^(GET \/api\/(session|feed)|POST \/api\/query\/[^/]+)$/;
+const CHANGE_KEY_HEADER = "systole-change-key";
+const MAX_LOGIN_BYTES = 4 * 1024;
+/** How long an open response, such as the feed, may outlast its session. */
+const RECHECK_INTERVAL_MS = 500;
+
+const Login = Type.Object({ token: Type.String() });
+
+/** The response to `POST /api/login`. */
+export type LoginResult = Pick<Session, "changeKey">;
+
+/** These need no session. */
+export function loginRoutes(sessions: Sessions): Hono<ServerEnv> {
+  return new Hono<ServerEnv>()
+    .post("/login", jsonBody(MAX_LOGIN_BYTES), async (c) => {
+      const { token } = checkedInput(Login, await c.req.json());
+      const { id, changeKey } = sessions.logIn(token, c.env.incoming.socket.remoteAddress ?? "");
+      const { name, options } = cookieOf(c);
+      sessions.logOut(getCookie(c, name) ?? "");
+      setCookie(c, name, id, options);
+      return c.json({ changeKey } satisfies LoginResult);
+    })
+    .post("/logout", (c) => {
+      const { name, options } = cookieOf(c);
+      sessions.logOut(deleteCookie(c, name, options) ?? "");
+      return c.json({});
+    });
+}
+
+export function requireSession(
+  sessions: Sessions,
+  onAuthenticated: (socket: Socket) => void,
+): MiddlewareHandler<ServerEnv> {
+  return (c, next) => {
+    const session = sessions.authenticate(getCookie(c, cookieOf(c).name));
+    if (!READER_ROUTES.test(`${c.req.method} ${c.req.path}`)) authorizeChange(session, c.req.header(CHANGE_KEY_HEADER));
+    onAuthenticated(c.env.incoming.socket);
+    endWithSession(c.env.outgoing, () => sessions.authenticate(session.id));
+    c.set("viewer", session.viewer);
+    return next();
+  };
+}
+
+function authorizeChange({ viewer, changeKey }: Session, given = ""): void {
+  if (viewer.role !== "administrator")
+    throw new SystoleError(
+      "not-allowed",
+      `${viewer.name} has read-only access. Changes need an administrator's token.`,
+    );
+  // The time to compare two hashes says nothing about the key.
+  const hash = (key: string) => createHash("sha256").update(key).digest("hex");
+  if (hash(given) !== hash(changeKey))
+    throw new SystoleError("session-ended", "This browser has lost a part of its session, so nothing was changed.");
+}
+
+function endWithSession(response: ServerResponse, authenticate: () => void): void {
+  const timer = setInterval(() => {
+    try {
+      authenticate();
+    } catch {
+      clearInterval(timer);
+      response.destroy();
+    }
+  }, RECHECK_INTERVAL_MS).unref();
+  response.once("close", () => clearInterval(timer));
+}
+
+/** The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie. */
+function cookieOf(c: Context) {
+  const { port, protocol } = new URL(c.req.url);
+  const secure = protocol === "https:";
+  const options = { path: "/", httpOnly: true, sameSite: "Strict", secure } as const;
+  return { name: `${secure ? "__Host-" : ""}systole-session-${port}`, options };
+}

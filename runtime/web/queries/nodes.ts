@@ -1,0 +1,31 @@
+// The queries of the view "Nodes and fencing".
+
+import * as Type from "typebox";
+import { readinessOf } from "../../client/diagnostics/fencing-readiness.ts";
+import { readLinks } from "../../client/diagnostics/links.ts";
+import { levelsOf } from "../../model/edits/fence-level.ts";
+import { defineQuery } from "./query.ts";
+
+/** The report has the whole CIB, and the node serves readers slowly while it reads its fence devices for the same view. */
+const REPORT_TIMEOUT_MS = 60_000;
+
+const none = Type.Object({}, { additionalProperties: false });
+
+export const links = defineQuery(none, ({ connection }) => readLinks(connection));
+
+/** Votes and fencing levels. `rules` is absent if the node runs an older release. */
+export const topology = defineQuery(none, async ({ connection }) => {
+  const report = await connection.call("status", {}, { timeoutMs: REPORT_TIMEOUT_MS });
+  return {
+    votes: report.nodes.map(({ name, votes }) => ({ name, votes })),
+    rules: report.quorum,
+    levels: levelsOf(report.cib),
+  };
+});
+
+/** Has every node read real fence devices, so a view must not repeat it on each change. */
+export const fencingReadiness = defineQuery(none, async (cluster) => {
+  const board = await cluster.fencing.status();
+  const status = await cluster.status();
+  return { epochMs: status.epochMs, nodes: readinessOf(board, status), silent: board.silent };
+});

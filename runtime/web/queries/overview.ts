@@ -1,0 +1,27 @@
+// The queries of the overview.
+
+import * as Type from "typebox";
+import { shownEvent } from "../shown-event.ts";
+import { defineQuery } from "./query.ts";
+
+const RECENT_EVENTS = 50;
+/** The node may have to start its planner thread, and plan thousands of resources. */
+const WHY_TIMEOUT_MS = 30_000;
+
+const closed = { additionalProperties: false } as const;
+
+/** The connected node's latest events, oldest first. The feed pushes the later ones. */
+export const recentEvents = defineQuery(Type.Object({}, closed), async ({ connection }) =>
+  (await connection.call("subscribe", { recent: RECENT_EVENTS })).events.map(shownEvent),
+);
+
+/** Why the scheduler does not run a resource. The node plans in a thread of its own, so this delays no other page. */
+export const stopCauses = defineQuery(
+  Type.Object({ resource: Type.String({ minLength: 1, maxLength: 1_024 }) }, closed),
+  async ({ connection }, { resource }) => {
+    const { placements } = await connection.call("why", { resource }, { timeoutMs: WHY_TIMEOUT_MS });
+    const plannedOn = placements.flatMap(({ node }) => node ?? []);
+    const causes = plannedOn.length > 0 ? [] : placements.flatMap((one) => one.causes.map(({ text }) => text));
+    return { plannedOn, causes: [...new Set(causes)] };
+  },
+);

@@ -1,0 +1,10 @@
+// The query of a resource's page.
+
+import * as Type from "typebox";
+import { inspectResource } from "../../client/resources/inspect.ts";
+import { defineQuery } from "./query.ts";
+
+export const resource = defineQuery(
+  Type.Object({ id: Type.String({ maxLength: 1_024 }) }, { additionalProperties: false }),
+  (cluster, { id }) => inspectResource(cluster.connection, id),
+);

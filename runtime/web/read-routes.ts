@@ -1,0 +1,21 @@
+// The routes that every viewer may use: the feed and the queries.
+
+import { Hono } from "hono";
+import type { ApiEnv } from "./context.ts";
+import { eventStream } from "./feed/event-stream.ts";
+import type { Feed } from "./feed.ts";
+
+const STREAM_HEADERS = {
+  "content-type": "text/event-stream",
+  "transfer-encoding": "chunked",
+  "cache-control": "no-store",
+};
+
+export function readRoutes(feed: Feed): Hono<ApiEnv> {
+  return new Hono<ApiEnv>()
+    .get("/feed", (c) => {
+      const stream = eventStream((listener) => feed.subscribe(listener));
+      return c.body(stream, 200, STREAM_HEADERS);
+    })
+    .post("/query/:name", async (c) => Response.json(await feed.query(c.req.param("name"), await c.req.json())));
+}

@@ -1,0 +1,123 @@
+// The web server of the console. docs/web-access.md describes its guards.
+
+import { X509Certificate } from "node:crypto";
+import { isIP, type Socket } from "node:net";
+import { hostname } from "node:os";
+import { getRequestListener } from "@hono/node-server";
+import { Hono } from "hono";
+import { epochMs, nowMs } from "../os/clock.ts";
+import { SystoleError } from "../os/errors.ts";
+import { isLoopback, urlHost } from "../os/http/address.ts";
+import { openHttpServer, type TlsIdentity } from "../os/http/server.ts";
+import { actionRoutes } from "./actions/routes.ts";
+import { requireOwnHost, requireOwnOrigin, securityHeaders } from "./auth/origin.ts";
+import { loginRoutes, requireSession } from "./auth/routes.ts";
+import { Sessions } from "./auth/sessions.ts";
+import { issueToken, type TokenRecord } from "./auth/token.ts";
+import type { ApiEnv, ServerEnv } from "./context.ts";
+import type { Role, SessionInfo } from "./contract.ts";
+import { type DemoControls, demoRoutes } from "./demo-routes.ts";
+import { failureHandler } from "./failures.ts";
+import { Feed } from "./feed.ts";
+import { jsonBody } from "./json-body.ts";
+import { pageRoutes } from "./page-routes.ts";
+import { readRoutes } from "./read-routes.ts";
+import { traceRoutes } from "./trace-routes.ts";
+
+const MAX_BODY_BYTES = 1024 * 1024;
+export const LINK_LIFETIME_HOURS = 24;
+
+export interface WebOptions {
+  /** Control sockets. The console follows one: the coordinator's, or else any that answers. */
+  readonly sockets: readonly string[];
+  /** Default: 127.0.0.1. Any address but loopback needs `tls`. */
+  readonly address?: string;
+  /** Default: any free one. */
+  readonly port?: number;
+  readonly tls?: TlsIdentity | undefined;
+  /** Looks up a stored token. Without it, only the tokens of `loginLink` are valid. */
+  readonly findToken?: (id: string) => TokenRecord | undefined;
+  /** Receives logins and failed logins. */
+  readonly logAccess?: (text: string) => void;
+  /** Receives unexpected errors. Default: standard error. */
+  readonly logError?: (text: string) => void;
+  /** Only the demo passes this. */
+  readonly demo?: DemoControls;
+}
+
+export interface WebServer {
+  readonly url: string;
+  /** A link that logs browsers in. Its token is not stored, so it ends with the server at the latest. */
+  loginLink(name: string, role: Role): string;
+  close(): Promise<void>;
+}
+
+/** The routes below /api. They run behind the guards, which admit a reader only to those of `readRoutes`. */
+function apiRoutes(feed: Feed, { demo }: WebOptions, closing: AbortSignal): Hono<ApiEnv> {
+  const api = new Hono<ApiEnv>();
+  api.get("/session", (c) => c.json({ viewer: c.get("viewer"), demo: demo !== undefined } satisfies SessionInfo));
+  api.route("/", readRoutes(feed));
+  api.route("/", traceRoutes(feed));
+  api.route("/", actionRoutes(feed, closing));
+  if (demo !== undefined) api.route("/demo", demoRoutes(demo));
+  return api;
+}
+
+/** @throws SystoleError `tls-required`, and those of `openHttpServer` */
+export async function startWeb(options: WebOptions): Promise<WebServer> {
+  const { address = "127.0.0.1", port = 0, tls, logError = console.error } = options;
+  if (tls === undefined && !isLoopback(address)) {
+    const text = `${address} is not a loopback address, so tokens would cross the network unencrypted. Give --cert and --key, or use an SSH tunnel.`;
+    throw new SystoleError("tls-required", text);
+  }
+  const linkTokens = new Map<string, TokenRecord>();
+  const findToken = (id: string) => linkTokens.get(id) ?? options.findToken?.(id);
+  const sessions = new Sessions({ findToken, epochMs, nowMs, log: options.logAccess ?? (() => {}) });
+  const app = new Hono<ServerEnv>();
+  // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a node.
+  const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
+  const certificate = tls && new X509Certificate(tls.cert);
+  const feed = new Feed(options.sockets, options.demo);
+  const closing = new AbortController();
+  app.use(securityHeaders, requireOwnHost(certificate));
+  app.route("/", pageRoutes());
+  app.route("/api", guarded(apiRoutes(feed, options, closing.signal), sessions, server.markAuthenticated));
+  app.all("*", () => {
+    throw new SystoleError("not-found", "The console has nothing at this address.");
+  });
+  app.onError(failureHandler(logError));
+  const url = `${tls ? "https" : "http"}://${urlHost(linkHost(address, certificate))}:${server.port}`;
+  return {
+    url,
+    loginLink(name, role) {
+      const { token, record } = issueToken({ name, role }, epochMs(), LINK_LIFETIME_HOURS * 3_600_000);
+      linkTokens.set(record.id, record);
+      // A browser does not send the fragment, so the token is in no request line.
+      return `${url}/#token=${token}`;
+    },
+    async close() {
+      closing.abort();
+      await Promise.all([server.close(), feed.close()]);
+    },
+  };
+}
+
+function guarded(api: Hono<ApiEnv>, sessions: Sessions, onAuthenticated: (socket: Socket) => void): Hono<ServerEnv> {
+  return new Hono<ServerEnv>()
+    .use(async (c, next) => {
+      await next();
+      c.header("cache-control", "no-store");
+    })
+    .use(requireOwnOrigin)
+    .route("/", loginRoutes(sessions))
+    .use(requireSession(sessions, onAuthenticated), jsonBody(MAX_BODY_BYTES))
+    .route("/", api);
+}
+
+/** A host that the certificate is valid for, if possible. */
+function linkHost(address: string, certificate: X509Certificate | undefined): string {
+  if (certificate === undefined) return address;
+  const certified = [...(certificate.subjectAltName ?? "").matchAll(/(?:DNS|IP Address):([\w.:-]+)/g)];
+  const isValid = (host: string) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host));
+  return [address, hostname()].find(isValid) ?? certified[0]?.[1] ?? address;
+}

@@ -1,0 +1,29 @@
+// Builds the state that every view of the console starts from. It is computed on every change, in time linear in the status.
+
+import type { Cluster, ClusterStatus } from "../client/mod.ts";
+import { withRedactedAttributes } from "../model/status/attributes.ts";
+import { healthOf } from "../model/status/health.ts";
+import { problemsOf } from "../model/status/problems/problems.ts";
+import { replicationOf } from "../model/status/replication.ts";
+import { statesOf } from "../model/status/states.ts";
+import type { Snapshot } from "./contract.ts";
+
+/** Bounds the message when everything fails at once. */
+const MAX_PROBLEMS = 100;
+
+export async function readSnapshot(cluster: Cluster): Promise<Snapshot> {
+  return snapshotOf(await cluster.status());
+}
+
+export function snapshotOf(read: ClusterStatus): Snapshot {
+  const status = { ...read, nodes: read.nodes.map(withRedactedAttributes) };
+  const states = statesOf(status);
+  const problems = problemsOf(status, states);
+  return {
+    status,
+    states,
+    health: healthOf(status, states, problems),
+    problems: problems.slice(0, MAX_PROBLEMS),
+    replication: replicationOf(status, states),
+  };
+}
