@@ -30,6 +30,12 @@ function findCompiler() {
   }
 }
 
+/** Half the CPU time of the defaults, with which each thread infers the same types again and the compiler's Go runtime collects garbage often. */
+function compile(compiler, root, options) {
+  const settings = { cwd: root, env: { ...process.env, GOGC: "400" }, stdio: ["ignore", "inherit", "inherit"] };
+  execFileSync(process.execPath, [compiler, "--singleThreaded", ...options], settings);
+}
+
 /** The public files of `systole/testing`. Apart from each other, they may import only the SDK. */
 const TESTING = [
   "mod",
@@ -55,7 +61,7 @@ function emitRuntimeTypes(compiler, root, folder, outDir) {
     settings,
     JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files, include: [] }),
   );
-  execFileSync(process.execPath, [compiler, "-p", settings], { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
+  compile(compiler, root, ["-p", settings]);
   rmSync(settings);
 }
 
@@ -86,8 +92,7 @@ function writeTestingTypes(emitted, folder) {
 /** `systole/config` imports nothing, so that its declarations can also stand alone. */
 function writeConfigTypes(compiler, root, folder) {
   const files = ["runtime/config/mod.ts"].map((file) => join(root, file));
-  const call = [compiler, ...OPTIONS, "--rootDir", "runtime", "--outDir", folder, ...files];
-  execFileSync(process.execPath, call, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
+  compile(compiler, root, [...OPTIONS, "--rootDir", "runtime", "--outDir", folder, ...files]);
 }
 
 /** Does nothing if the compiler is not installed. */
@@ -95,8 +100,7 @@ export function writeTypes(root, folder) {
   const compiler = findCompiler();
   if (compiler === undefined) return;
   const files = ["sdk/mod.ts", "sdk/testing/mod.ts"];
-  const call = [compiler, ...OPTIONS, "--outDir", folder, ...files];
-  execFileSync(process.execPath, call, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
+  compile(compiler, root, [...OPTIONS, "--outDir", folder, ...files]);
   const emitted = join(folder, "all");
   emitRuntimeTypes(compiler, root, folder, emitted);
   writeTestingTypes(emitted, folder);

@@ -6,6 +6,7 @@ import {
   copyFileSync,
   cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -16,6 +17,8 @@ import {
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { buildConsole } from "./build-console.mjs";
+import { makeCaches, packProgram, precompiledResponses } from "./build-packs.mjs";
 import { writeTypes } from "./build-types.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -114,6 +117,23 @@ async function writeTools() {
   }
 }
 
+/** The commands run from packs, behind a launcher each. Daemons and threads run from the chunks. */
+async function writePrograms(programs) {
+  const plugins = [await precompiledResponses()];
+  // Dynamic imports (undici) stay lazy.
+  const split = { ...OPTIONS, ...SHORT, plugins, splitting: true, write: false, metafile: true };
+  const main = await build({ ...split, entryPoints: programs });
+  mkdirSync(FRESH);
+  for (const { path, contents } of main.outputFiles)
+    writeFileSync(join(FRESH, basename(path).replace(/^systole\./, "systole-main.")), contents);
+  await packProgram(FRESH, "systole", main, OPTIONS.banner.js);
+  const entryPoints = { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") };
+  const tools = await build({ ...split, entryPoints, sourcemap: false });
+  await packProgram(FRESH, "pacemaker-tools", tools, OPTIONS.banner.js);
+  const launchers = ["systole", "pacemaker-tools"].map((name) => join(ROOT, `runtime/launcher/${name}.ts`));
+  await build({ ...OPTIONS, entryPoints: launchers, sourcemap: false, banner: {} });
+}
+
 /** Two renames, so a program that starts meanwhile finds either the old build or the new one. */
 function putInPlace() {
   try {
@@ -132,18 +152,18 @@ if (changed >= built) {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
     planner: join(ROOT, "runtime/node/planner/worker.ts"),
+    spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
+    "demo-relay": join(ROOT, "runtime/cli/demo/relay-worker.ts"),
+    "web-query": join(ROOT, "runtime/web/query-threads/worker.ts"),
     "closed-check": join(ROOT, "runtime/plugin-host/package/closed-worker.ts"),
   };
   const started = new Date();
   try {
-    // Programs share chunks, and dynamic imports (undici) stay lazy. Each plugin is one self-contained file.
-    await build({ ...OPTIONS, ...SHORT, entryPoints: programs, splitting: true });
-    // Separately: as one more entry point above, it would split the program into more chunks to load.
+    await writePrograms(programs);
+    // Separately: as one more of the programs, it would split them into more chunks to load.
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
-    const tools = { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") };
-    // No subdirectory: `releaseFile` looks beside its own chunk.
-    await build({ ...OPTIONS, ...SHORT, entryPoints: tools, splitting: true, chunkNames: "pacemaker-tools-[hash]" });
+    // Each plugin is one self-contained file.
     await build({ ...CLOSED, entryPoints: pluginEntries() });
     await build({
       ...CLOSED,
@@ -166,6 +186,7 @@ if (changed >= built) {
         banner: {},
       });
     await writeTools();
+    await buildConsole(ROOT, join(FRESH, "console"));
     copyFileSync(join(ROOT, "runtime/packaging/systole.service"), join(FRESH, "systole.service"));
     await build(MODULE_OPTIONS);
     // Copied as sources, so the plugin bundler can drop what a plugin does not use.
@@ -180,6 +201,7 @@ if (changed >= built) {
     // Split, so that they share the test kits and their state.
     await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false });
     writeTypes(ROOT, join(FRESH, "types"));
+    makeCaches(ROOT, FRESH);
     // Stamped with the start time, so a change during the build triggers the next one.
     const stamp = join(FRESH, basename(STAMP));
     writeFileSync(stamp, `${started.toISOString()}\n`);

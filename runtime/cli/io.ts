@@ -59,7 +59,10 @@ export function processIo(): CliIo {
     get rows() {
       return process.stdout.rows ?? DEFAULT_ROWS;
     },
-    inIsTerminal: process.stdin.isTTY === true,
+    // Opening the input takes milliseconds, and most commands do not read it.
+    get inIsTerminal() {
+      return process.stdin.isTTY === true;
+    },
     ask,
     readStdin: (maxBytes) => readStreamBounded(process.stdin, maxBytes),
     interrupted,

@@ -2,26 +2,14 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { PLUGIN_KINDS } from "../model/plugin-kinds.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
-import { RELEASE_ROOT } from "./project/release.ts";
 import { linkPackages, writeSettings } from "./project/settings.ts";
+import { MINIMAL_TEMPLATE, PROJECT_KINDS, TEMPLATES, templatesOf } from "./project/templates.ts";
 import { vendorRelease } from "./project/vendor.ts";
 
-export const PROJECT_KINDS = [...PLUGIN_KINDS, "cluster"] as const;
-
-/** The template in templates/KIND. Each other one is in templates/KIND-TEMPLATE. */
-export const MINIMAL_TEMPLATE = "minimal";
-
-const TEMPLATES = join(RELEASE_ROOT, "templates");
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const LONGEST_NAME = 40;
 const TEST = ".test.ts";
-
-export function templatesOf(kind: string): string[] {
-  const others = readdirSync(TEMPLATES).filter((directory) => directory.startsWith(`${kind}-`));
-  return [MINIMAL_TEMPLATE, ...others.map((directory) => directory.slice(kind.length + 1)).sort()];
-}
 
 function templateDirectory(kind: string, template: string): string {
   if (!PROJECT_KINDS.some((one) => one === kind))

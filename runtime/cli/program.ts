@@ -1,92 +1,95 @@
-// Assembles the `systole` command tree, runs it and reports failures. Commands import their handlers lazily, so that
-// `systole status` starts quickly.
+// Assembles the `systole` command tree, runs it and reports failures. Only the command that is called is loaded, and its handlers only when they run:
+// see docs/internals/startup.md.
 
 import { Command, CommanderError } from "commander";
 import { SYSTOLE_VERSION } from "../kernel/release.ts";
 import { EXIT } from "../os/errors.ts";
-import { agentCommand } from "./agent/command.ts";
 import { aliasHelp, withoutAlias } from "./aliases.ts";
-import { alertCommand } from "./commands/alert/command.ts";
-import { arbiterCommand } from "./commands/arbiter/command.ts";
-import { cibCommand } from "./commands/cib/command.ts";
-import { clusterCommand } from "./commands/cluster/command.ts";
-import { conformCommand } from "./commands/conform/command.ts";
-import { constraintCommand } from "./commands/constraint/command.ts";
-import { devCommand } from "./commands/dev/command.ts";
-import { doctorCommand } from "./commands/doctor/command.ts";
-import { eventsCommand } from "./commands/events/command.ts";
-import { exportCommand } from "./commands/export/command.ts";
-import { deviceCommand } from "./commands/fence-device/command.ts";
-import { fencingCommand } from "./commands/fencing/command.ts";
-import { backupCommands, keyCommand, nodeCommand } from "./commands/files.ts";
-import { memberCommand } from "./commands/member/command.ts";
-import { attributeCommand, fenceCommand, nodeCommands } from "./commands/node/command.ts";
-import { defaultsCommand, propertyCommand } from "./commands/options/command.ts";
-import { pluginCommand } from "./commands/plugin/command.ts";
-import { newCommand, vendorCommand } from "./commands/project.ts";
-import { quorumCommand } from "./commands/quorum/command.ts";
-import { resourceCommand } from "./commands/resource/command.ts";
-import { statusCommand } from "./commands/status/command.ts";
-import { tagCommand } from "./commands/tag/command.ts";
-import { ticketCommand } from "./commands/ticket/command.ts";
-import { completionCommand } from "./completion/command.ts";
-import { configCommand } from "./config/command.ts";
-import { demoCommand } from "./demo/command.ts";
-import { docsCommand } from "./docs/command.ts";
-import { explainCommand } from "./explain/command.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
-import { importCommand } from "./import/command.ts";
 import type { CliIo } from "./io.ts";
 import { acceptWait, configureHelp, offerForce } from "./options.ts";
-import { reportCommand } from "./report/command.ts";
 import { commandAt, suggestCommand } from "./suggestions.ts";
 
 const MAX_HELP_WIDTH = 110;
 
-export function createProgram(io: CliIo): Command {
+/** The names of top-level commands, separated by spaces, and what defines them. */
+type Entry = readonly [names: string, define: (io: CliIo) => Promise<Command | Command[]>];
+
+/** In the order of the help. */
+const COMMANDS: readonly Entry[] = [
+  ["status", async (io) => (await import("./commands/status/command.ts")).statusCommand(io)],
+  ["quorum", async (io) => (await import("./commands/quorum/command.ts")).quorumCommand(io)],
+  ["events", async (io) => (await import("./commands/events/command.ts")).eventsCommand(io)],
+  ["incident", async (io) => (await import("./commands/incident/command.ts")).incidentCommand(io)],
+  ["doctor", async (io) => (await import("./commands/doctor/command.ts")).doctorCommand(io)],
+  ["report", async (io) => (await import("./report/command.ts")).reportCommand(io)],
+  ["web", async (io) => (await import("./commands/web/command.ts")).webCommand(io)],
+  ["cluster", async (io) => (await import("./commands/cluster/command.ts")).clusterCommand(io)],
+  ["resource", async (io) => (await import("./commands/resource/command.ts")).resourceCommand(io)],
+  ["standby online maintenance stop", async (io) => (await import("./commands/node/command.ts")).nodeCommands(io)],
+  ["member", async (io) => (await import("./commands/member/command.ts")).memberCommand(io)],
+  ["attribute", async (io) => (await import("./commands/node/command.ts")).attributeCommand(io)],
+  ["property", async (io) => (await import("./commands/options/command.ts")).propertyCommand(io)],
+  ["defaults", async (io) => (await import("./commands/options/command.ts")).defaultsCommand(io)],
+  ["constraint", async (io) => (await import("./commands/constraint/command.ts")).constraintCommand(io)],
+  ["tag", async (io) => (await import("./commands/tag/command.ts")).tagCommand(io)],
+  ["ticket", async (io) => (await import("./commands/ticket/command.ts")).ticketCommand(io)],
+  ["alert", async (io) => (await import("./commands/alert/command.ts")).alertCommand(io)],
+  ["fence", async (io) => (await import("./commands/node/command.ts")).fenceCommand(io)],
+  ["fence-device", async (io) => (await import("./commands/fence-device/command.ts")).deviceCommand(io)],
+  ["fencing", async (io) => (await import("./commands/fencing/command.ts")).fencingCommand(io)],
+  ["cib", async (io) => (await import("./commands/cib/command.ts")).cibCommand(io)],
+  ["config", async (io) => (await import("./config/command.ts")).configCommand(io)],
+  ["simulate", async (io) => lazySimulateCommand(io)],
+  ["explain", async (io) => (await import("./explain/command.ts")).explainCommand(io)],
+  ["what-if", async (io) => (await import("./commands/what-if/command.ts")).whatIfCommand(io)],
+  ["plugin", async (io) => (await import("./commands/plugin/command.ts")).pluginCommand(io)],
+  ["node", async (io) => (await import("./commands/files.ts")).nodeCommand(io)],
+  ["arbiter", async (io) => (await import("./commands/arbiter/command.ts")).arbiterCommand(io)],
+  ["key", async (io) => (await import("./commands/files.ts")).keyCommand(io)],
+  ["backup restore", async (io) => (await import("./commands/files.ts")).backupCommands(io)],
+  ["new", async (io) => (await import("./commands/project.ts")).newCommand(io)],
+  ["vendor", async (io) => (await import("./commands/project.ts")).vendorCommand(io)],
+  ["agent", async (io) => (await import("./agent/command.ts")).agentCommand(io)],
+  ["conform", async (io) => (await import("./commands/conform/command.ts")).conformCommand(io)],
+  ["dev", async (io) => (await import("./commands/dev/command.ts")).devCommand(io)],
+  ["docs", async (io) => (await import("./docs/command.ts")).docsCommand(io)],
+  ["import", async (io) => (await import("./import/command.ts")).importCommand(io)],
+  ["export", async (io) => (await import("./commands/export/command.ts")).exportCommand(io)],
+  ["demo", async () => (await import("./demo/command.ts")).demoCommand()],
+  [
+    "completion",
+    async (io) => (await import("./completion/command.ts")).completionCommand(io, (name) => outline(io, name)),
+  ],
+];
+
+function entryOf(name: string | undefined): Entry | undefined {
+  return COMMANDS.find(([names]) => names.split(" ").some((each) => each === name));
+}
+
+/** The program as far as a command line needs it that starts with `word`. */
+function programFor(io: CliIo, word: string | undefined): Promise<Command> {
+  if (word === "--version") return createProgram(io, []);
+  const entry = entryOf(word);
+  return createProgram(io, entry === undefined ? COMMANDS : [entry]);
+}
+
+/** For completion: the program with the command `name`, or else with the mere names of all commands. */
+export async function outline(io: CliIo, name: string | undefined): Promise<Command> {
+  const entry = entryOf(name);
+  if (entry !== undefined) return createProgram(io, [entry]);
+  const program = await createProgram(io, []);
+  for (const each of COMMANDS.flatMap(([names]) => names.split(" "))) program.command(each);
+  return program;
+}
+
+export async function createProgram(io: CliIo, entries = COMMANDS): Promise<Command> {
   const program = new Command("systole")
     .description("Keeps services alive on a set of machines.")
-    .version(SYSTOLE_VERSION)
-    .addCommand(statusCommand(io))
-    .addCommand(quorumCommand(io))
-    .addCommand(eventsCommand(io))
-    .addCommand(doctorCommand(io))
-    .addCommand(reportCommand(io))
-    .addCommand(clusterCommand(io))
-    .addCommand(resourceCommand(io));
-  for (const command of nodeCommands(io)) program.addCommand(command);
+    .version(SYSTOLE_VERSION);
+  const commands = await Promise.all(entries.map(([, define]) => define(io)));
+  for (const command of commands.flat()) program.addCommand(command);
   program
-    .addCommand(memberCommand(io))
-    .addCommand(attributeCommand(io))
-    .addCommand(propertyCommand(io))
-    .addCommand(defaultsCommand(io))
-    .addCommand(constraintCommand(io))
-    .addCommand(tagCommand(io))
-    .addCommand(ticketCommand(io))
-    .addCommand(alertCommand(io))
-    .addCommand(fenceCommand(io))
-    .addCommand(deviceCommand(io))
-    .addCommand(fencingCommand(io))
-    .addCommand(cibCommand(io))
-    .addCommand(configCommand(io))
-    .addCommand(lazySimulateCommand(io))
-    .addCommand(explainCommand(io))
-    .addCommand(pluginCommand(io))
-    .addCommand(nodeCommand(io))
-    .addCommand(arbiterCommand(io))
-    .addCommand(keyCommand(io));
-  for (const command of backupCommands(io)) program.addCommand(command);
-  program
-    .addCommand(newCommand(io))
-    .addCommand(vendorCommand(io))
-    .addCommand(agentCommand(io))
-    .addCommand(conformCommand(io))
-    .addCommand(devCommand(io))
-    .addCommand(docsCommand(io))
-    .addCommand(importCommand(io))
-    .addCommand(exportCommand(io))
-    .addCommand(demoCommand())
-    .addCommand(completionCommand(io, () => program))
     .addHelpText("after", aliasHelp([]))
     .addHelpText(
       "after",
@@ -126,15 +129,16 @@ function prepare(command: Command, io: CliIo): Command {
 
 /** Runs one command line, without node and the program name, and returns the exit code. */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  const program = prepare(createProgram(io), io);
+  const words = withoutAlias(argv);
+  const program = prepare(await programFor(io, words[0]), io);
   const json = argv.includes("--json");
   try {
-    await program.parseAsync([...withoutAlias(argv)], { from: "user" });
+    await program.parseAsync([...words], { from: "user" });
     return Number(process.exitCode ?? EXIT.ok);
   } catch (error) {
     if (error instanceof CommanderError) {
       if (error.exitCode === 0) return EXIT.ok;
-      const report = usageReport(error, argv, program);
+      const report = usageReport(error, argv, await createProgram(io));
       printFailure(io, json, report);
       return report.exitCode;
     }

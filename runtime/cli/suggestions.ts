@@ -7,7 +7,20 @@ import { aliasesAfter, withoutAlias } from "./aliases.ts";
 
 /** Commands that only read, or add something new. Any other counts as destructive, and so does a new one until it is listed. */
 const HARMLESS: ReadonlySet<string> = new Set([
-  ...["status", "events", "doctor", "report", "quorum", "fencing", "simulate", "explain", "docs", "completion", "help"],
+  ...[
+    "status",
+    "events",
+    "incident",
+    "doctor",
+    "report",
+    "quorum",
+    "fencing",
+    "simulate",
+    "explain",
+    "docs",
+    "completion",
+    "help",
+  ],
   ...["list", "show", "get", "why", "query", "diff", "history", "verify", "plan", "types", "describe", "permissions"],
   ...["export", "backup", "conform", "start", "create", "new"],
 ]);

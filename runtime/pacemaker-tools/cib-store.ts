@@ -1,7 +1,6 @@
 // The CIB stores of a tool that runs in a process: the running cluster, and a file.
 
 import { existsSync, statSync } from "node:fs";
-import { Change } from "../client/change/change.ts";
 import { queryCib, type Session } from "../client/session.ts";
 import { formatXml, parseXml, XmlError } from "../compat/xml.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
@@ -27,6 +26,7 @@ export function liveStore(session: () => Promise<Session>, tool: string): CibSto
         const plan = orThrow(editOf(cib));
         return { ...plan, edits: withStoredDeviceTypes(plan.edits) };
       };
+      const { Change } = await import("../client/change/change.ts");
       return (await new Change(await session(), { edit, force }).apply({ reason: tool, forceSwitchover })).after;
     },
   };

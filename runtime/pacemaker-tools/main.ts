@@ -10,9 +10,13 @@ process.stdout.on("error", (error) => {
 });
 
 const [name = "", ...args] = process.argv.slice(2);
-process.exitCode = await runTool(name, args, {
+
+/** The launcher awaits this (runtime/launcher/). */
+export const finished = runTool(name, args, {
   env: process.env,
   stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
   print: (text) => process.stdout.write(text),
   printError: (text) => process.stderr.write(text),
+}).then((code) => {
+  process.exitCode = code;
 });

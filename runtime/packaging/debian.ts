@@ -2,7 +2,7 @@
 //
 //   /usr/lib/systole/release   the program; debian/postinst says why nodes run from a copy of it
 //   /usr/bin/systole           the command
-//   /usr/lib/systemd/system    the unit, neither enabled nor started
+//   /usr/lib/systemd/system    the units of the node and the web console, neither enabled nor started
 //   /etc/systole               for the configuration, the key and drop-in plugins (plugins.d)
 
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -31,8 +31,8 @@ const DUPLICATE_PACKAGE = "deno";
 /** The project files that are installed besides the npm packages. */
 const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
 
-/** Our source maps, and libraries for another libc. */
-const UNUSED = /^dist\/.*\.map$|\/musl_\w+\//;
+/** Our source maps, the code caches of the Node.js that ran the build, and libraries for another libc. */
+const UNUSED = /^dist\/.*\.(map|cache)$|\/musl_\w+\//;
 
 /** The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not have. */
 const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
@@ -76,6 +76,7 @@ async function putProgram(tree: string, node: NodeRelease, bundled: readonly Pac
     if (UNUSED.test(path)) rmSync(join(release, path));
     else if (path.startsWith("node_modules/") && !NATIVE_PROGRAMS.test(path)) chmodSync(join(release, path), 0o644);
   }
+  await $({ quiet: true })`${node.program} --import tsx runtime/launcher/make-caches.ts ${join(release, "dist")}`;
 }
 
 async function assemble(tree: string): Promise<void> {
@@ -83,7 +84,8 @@ async function assemble(tree: string): Promise<void> {
   const node = await nodeRelease();
   await putProgram(tree, node, bundled);
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
-  put(tree, "usr/lib/systemd/system/systole.service", join(OWN, "systole.service"));
+  for (const unit of ["systole.service", "systole-web.service"])
+    put(tree, `usr/lib/systemd/system/${unit}`, join(OWN, unit));
   for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(OWN, "debian", file));
   for (const directory of PRIVATE) mkdirSync(join(tree, directory), { recursive: true });
   for (const [shell, path] of Object.entries(COMPLETIONS)) {

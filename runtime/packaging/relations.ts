@@ -1,6 +1,6 @@
 // The dependencies of the Debian package.
 
-/** Libraries of Node.js and Deno, and groupadd for the installation. */
+/** Libraries of Node.js and Deno, and groupadd and useradd for the installation. */
 const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
 
 /** Programs that the bundled agents run, beyond Debian's essential packages. A failover must not find one of them missing. */

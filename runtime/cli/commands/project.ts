@@ -3,10 +3,8 @@
 import { resolve } from "node:path";
 import { Argument, type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
-import { createProject, PROJECT_KINDS, templatesOf } from "../new.ts";
 import { verb } from "../options.ts";
-import { typesWarning } from "../project/release.ts";
-import { vendorRelease } from "../project/vendor.ts";
+import { PROJECT_KINDS, templatesOf } from "../project/templates.ts";
 
 interface NewOptions {
   readonly directory: string;
@@ -15,7 +13,8 @@ interface NewOptions {
   readonly json?: true;
 }
 
-function warnOfMissingTypes(io: CliIo): void {
+async function warnOfMissingTypes(io: CliIo): Promise<void> {
+  const { typesWarning } = await import("../project/release.ts");
   const warning = typesWarning();
   if (warning !== undefined) io.err(`${warning}\n`);
 }
@@ -44,9 +43,9 @@ export function newCommand(io: CliIo): Command {
     .action(async (kind: string, name: string, { directory, template, from, json }: NewOptions) => {
       const path =
         from === undefined
-          ? await createProject(kind, name, directory, template)
+          ? await (await import("../new.ts")).createProject(kind, name, directory, template)
           : await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from);
-      warnOfMissingTypes(io);
+      await warnOfMissingTypes(io);
       if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
       else io.out(`${path} is a ${kind} that works already. Try it: cd ${path} && npm test\n`);
     });
@@ -59,8 +58,9 @@ export function vendorCommand(io: CliIo): Command {
   ])
     .argument("[project]", "the directory with its package.json", ".")
     .action(async (project: string, { json }: { readonly json?: true }) => {
+      const { vendorRelease } = await import("../project/vendor.ts");
       const path = resolve(project, await vendorRelease(resolve(project)));
-      warnOfMissingTypes(io);
+      await warnOfMissingTypes(io);
       if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
       else io.out(`The project now depends on ${path}. Run "npm install" in it, and commit the changes.\n`);
     });

@@ -4,10 +4,9 @@ import { Argument, type Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { nodeVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
-import { SHELLS, type Shell } from "./types.ts";
+import { type Outline, SHELLS, type Shell } from "./types.ts";
 
-/** `program` builds the command tree to complete. */
-export function completionCommand(io: CliIo, program: () => Command): Command {
+export function completionCommand(io: CliIo, outline: Outline): Command {
   return nodeVerb("completion", "print a script that lets your shell complete commands, resources and nodes", [
     "source <(systole completion bash)    # in ~/.bashrc",
     "source <(systole completion zsh)     # in ~/.zshrc, after compinit",
@@ -16,10 +15,9 @@ export function completionCommand(io: CliIo, program: () => Command): Command {
     .addArgument(new Argument("<shell>", "your shell").choices(SHELLS))
     .argument("[words...]", "the command line so far, when the script asks for completions")
     .action(async (shell: Shell, words: readonly string[], options: SessionOptions) => {
-      const { SCRIPTS } = await import("./scripts.ts");
-      if (words.length === 0) return io.out(SCRIPTS[shell]);
+      if (words.length === 0) return io.out((await import("./scripts.ts")).SCRIPTS[shell]);
       const { complete } = await import("./complete.ts");
-      const found = await complete(io, options, program(), shell, words);
+      const found = await complete(io, options, outline, shell, words);
       io.out(found.map((word) => `${word}\n`).join(""));
     });
 }

@@ -4,8 +4,7 @@ import type { Command, Option } from "commander";
 import { aliasesAfter, withoutAlias } from "../aliases.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
-import { namesFor } from "./names.ts";
-import type { CompletionContext, Shell } from "./types.ts";
+import type { CompletionContext, Outline, Shell } from "./types.ts";
 
 /** A shell inserts a completion unquoted, so it must contain no shell metacharacters. */
 const SHELL_SAFE = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;
@@ -14,13 +13,15 @@ const SHELL_SAFE = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;
 export async function complete(
   io: CliIo,
   options: SessionOptions,
-  program: Command,
+  outline: Outline,
   shell: Shell,
   words: readonly string[],
 ): Promise<string[]> {
   const typed = shell === "bash" ? split(words.join(" ")) : words;
   const last = typed.at(-1) ?? "";
-  const { command, path, args, given, open } = parseCommandLine(program, withoutAlias(typed.slice(1, -1)));
+  const before = withoutAlias(typed.slice(1, -1));
+  const program = await outline(before.find((word) => !word.startsWith("-")));
+  const { command, path, args, given, open } = parseCommandLine(program, before);
   const at: CompletionContext = { command: path.join(" "), args, given };
   const found = await candidates(io, options, command, at, open, last);
   const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
@@ -45,6 +46,16 @@ async function candidates(
   const argument = wanted[at.args.length] ?? (wanted.at(-1)?.variadic ? wanted.at(-1) : undefined);
   if (argument === undefined) return members;
   return [...members, ...(argument.argChoices ?? (await namesFor(io, options, argument.name(), at)))];
+}
+
+/** Commands and flags are completed without the code that asks a node. */
+async function namesFor(
+  io: CliIo,
+  options: SessionOptions,
+  what: string,
+  at: CompletionContext,
+): Promise<readonly string[]> {
+  return (await import("./names.ts")).namesFor(io, options, what, at);
 }
 
 /** Of `n1,n2` only the last part is completed. */

@@ -1,15 +1,11 @@
 // Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields no names and no error.
+// What only one kind of name needs is imported when it is asked for.
 
-import { type Agent, agentOf, findAgent, findDevice } from "../../client/agents.ts";
+import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { VERBS } from "../../model/constraint-text.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-syntax.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { tagsOf } from "../../model/edits/tag.ts";
-import { ticketsOf } from "../../model/edits/ticket.ts";
-import { primitiveOf } from "../../model/edits/update.ts";
-import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../model/validate/options.ts";
 import { reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
@@ -19,6 +15,8 @@ import type { CompletionContext } from "./types.ts";
 const COMPLETION_TIMEOUT_MS = 2_000;
 const VERB_WITH_NODES = /^(prefers|avoids|never-on|only-on)$/;
 
+const knownOptions = () => import("../../model/validate/options.ts");
+
 /** The possible values of an argument or option. `what` is its placeholder in the help. */
 export async function namesFor(
   io: CliIo,
@@ -27,15 +25,19 @@ export async function namesFor(
   at: CompletionContext,
 ): Promise<readonly string[]> {
   if (at.command.endsWith(" create") && at.args.length === 0 && !what.includes("=")) return [];
-  if (what === "name" && at.command.startsWith("property")) return Object.keys(CLUSTER_PROPERTIES);
+  if (what === "name" && at.command.startsWith("property"))
+    return Object.keys((await knownOptions()).CLUSTER_PROPERTIES);
   if (what === "name" && at.command.startsWith("defaults")) {
+    const { OPERATION_META, RESOURCE_META } = await knownOptions();
     return Object.keys(at.given.includes("--operations") ? OPERATION_META : RESOURCE_META);
   }
-  if (what === "meta") return Object.keys(RESOURCE_META).map((name) => `${name}=`);
-  if (what === "value" && at.command === "property set") return CLUSTER_PROPERTIES[at.args[0] ?? ""]?.words ?? [];
+  if (what === "meta") return Object.keys((await knownOptions()).RESOURCE_META).map((name) => `${name}=`);
+  if (what === "value" && at.command === "property set")
+    return (await knownOptions()).CLUSTER_PROPERTIES[at.args[0] ?? ""]?.words ?? [];
   if (what === "operation...") return OPERATION_NAMES;
   if (what === "on|off") return ["on", "off"];
-  if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1)) return VERBS;
+  if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))
+    return (await import("../../model/constraint-text.ts")).VERBS;
   try {
     return await withClient(io, options, (client) => queryNames(client, what, at));
   } catch (error) {
@@ -67,9 +69,9 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
     case "id":
       return sectionOf(cib, "constraints").flatMap(({ attributes }) => attributes["id"] ?? []);
     case "tag":
-      return [...tagsOf(cib).keys()];
+      return [...(await import("../../model/edits/tag.ts")).tagsOf(cib).keys()];
     case "ticket":
-      return ticketsOf(cib).map(({ name }) => name);
+      return (await import("../../model/edits/ticket.ts")).ticketsOf(cib).map(({ name }) => name);
     case "alert":
       return sectionOf(cib, "alerts").flatMap(({ attributes }) => attributes["id"] ?? []);
     case "words":
@@ -101,6 +103,8 @@ async function agentInContext(
   cib: Element,
   { command, args }: CompletionContext,
 ): Promise<Agent | undefined> {
+  const { agentOf, findAgent, findDevice } = await import("../../client/agents.ts");
+  const { primitiveOf } = await import("../../model/edits/update.ts");
   const [id = "", word] = args;
   const isDevice = command.startsWith("fence-device");
   if (command.endsWith(" create")) {

@@ -1,5 +1,7 @@
 // Types shared by the parts of shell completion.
 
+import type { Command } from "commander";
+
 export const SHELLS = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof SHELLS)[number];
 
@@ -12,3 +14,6 @@ export interface CompletionContext {
   /** The values of `--param` and similar options so far. */
   readonly given: readonly string[];
 }
+
+/** Builds the command tree as far as a line needs it whose first argument is `name`. */
+export type Outline = (name: string | undefined) => Promise<Command>;

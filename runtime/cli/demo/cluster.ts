@@ -24,14 +24,22 @@ import { createKeyFile } from "../../node/config/key.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
+import type { LinkAddresses } from "./relay.ts";
 
 /** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
 export const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
 /** All of 127.0.0.0/8 is local, so each link can have its own network. */
-const LINK_NETWORKS = ["127.10.0.", "127.20.0."] as const;
+const LINK_NETWORKS = ["127.10", "127.20"] as const;
 const WEB_ADDRESS = "127.0.0.80";
 const NODE_COUNT = 3;
+/** By link, then by node. */
+export const LINKS: readonly (readonly LinkAddresses[])[] = LINK_NETWORKS.map((network) =>
+  Array.from({ length: NODE_COUNT }, (_, index) => ({
+    own: `${network}.0.${index + 1}`,
+    relayed: `${network}.1.${index + 1}`,
+  })),
+);
 /** Ports are tried at random in this range until one is free on every address. */
 const FIRST_PORT = 20_000;
 const PORT_RANGE = 20_000;
@@ -52,11 +60,15 @@ export interface DemoOptions {
   /** The built program, dist/systole.mjs; by default the running one. */
   readonly program?: string;
   readonly detectionTimeoutMs?: number;
+  /** The nodes reach each other only through a `Relay` on `port`, which the caller starts. */
+  readonly relayed?: boolean;
 }
 
 export class DemoCluster {
   readonly directory: string;
   readonly nodes: readonly DemoNode[];
+  /** The UDP port of all nodes. */
+  readonly port: number;
   readonly webAddress = WEB_ADDRESS;
   readonly webPort: number;
   readonly nodeProgram = process.execPath;
@@ -68,12 +80,13 @@ export class DemoCluster {
     // Under `npx` the path is a symlink, and demo-web.mjs is next to its target.
     const program = realpathSync(options.program ?? process.argv[1] ?? "");
     this.directory = directory;
+    this.port = port;
     this.webPort = webPort;
     this.#program = program;
     this.webProgram = join(dirname(program), "demo-web.mjs");
     this.nodes = Array.from({ length: NODE_COUNT }, (_, index) => this.#describeNode(index + 1));
     createKeyFile(join(directory, "cluster.key"));
-    for (const node of this.nodes) this.#writeConfig(node, port, options);
+    for (const node of this.nodes) this.#writeConfig(node, options);
   }
 
   /** Creates the directory, the key and the configuration files, and starts nothing. */
@@ -83,7 +96,7 @@ export class DemoCluster {
     return new DemoCluster(mkdtempSync(join(tmpdir(), "systole-demo-")), port, webPort, options);
   }
 
-  start(node: DemoNode): void {
+  start(node: DemoNode, onExit = (): void => {}): void {
     const log = openSync(node.logPath, "a", 0o600);
     const child = spawn(process.execPath, [this.#program, "node", node.configPath], {
       stdio: ["ignore", log, log],
@@ -93,6 +106,7 @@ export class DemoCluster {
     closeSync(log);
     this.#children.set(node.name, child);
     child.on("error", () => {});
+    child.once("exit", onExit);
   }
 
   /** A process that is frozen by SIGSTOP counts as running. */
@@ -177,18 +191,23 @@ export class DemoCluster {
     };
   }
 
-  #writeConfig(node: DemoNode, port: number, options: DemoOptions): void {
+  #writeConfig(node: DemoNode, options: DemoOptions): void {
     const config = {
       cluster: "demo",
       node: node.name,
-      nodes: this.nodes.map(({ id, name }) => ({
+      nodes: this.nodes.map(({ id, name }, index) => ({
         id,
         name,
-        links: LINK_NETWORKS.map((network) => ({ address: `${network}${id}`, port })),
+        links: LINKS.map((link) => ({
+          address: link[index]?.[options.relayed && id !== node.id ? "relayed" : "own"],
+          port: this.port,
+        })),
       })),
       keyFile: join(this.directory, "cluster.key"),
       stateDirectory: join(node.directory, "state"),
       socket: node.socketPath,
+      // The demo needs no root.
+      warnWithoutPriority: false,
       ...given({ detectionTimeoutMs: options.detectionTimeoutMs }),
     };
     writeFileSync(node.configPath, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
@@ -197,9 +216,7 @@ export class DemoCluster {
 
 /** A UDP port that is free on every address the nodes will use. */
 async function freeUdpPort(): Promise<number> {
-  const addresses = LINK_NETWORKS.flatMap((network) =>
-    Array.from({ length: NODE_COUNT }, (_, index) => `${network}${index + 1}`),
-  );
+  const addresses = LINKS.flat().flatMap(({ own, relayed }) => [own, relayed]);
   for (let tries = 0; tries < PORT_ATTEMPTS; tries += 1) {
     const port = FIRST_PORT + (randomBytes(2).readUInt16BE() % PORT_RANGE);
     const free = await Promise.all(addresses.map((address) => udpPortIsFree(address, port)));

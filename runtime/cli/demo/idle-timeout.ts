@@ -28,5 +28,7 @@ export function onTimeout(timeout: WaitTimeout, end: () => void): () => void {
     clearInterval(timer);
     end();
   }, POLL_INTERVAL_MS);
+  // A wait that was abandoned, because the user quit, must not keep the process alive.
+  timer.unref();
   return () => clearInterval(timer);
 }

@@ -1,14 +1,18 @@
-// The interactive demo: a live status screen, with keys that inject faults. Without a terminal it prints events as lines.
+// The interactive demo: a live status screen with keys that inject faults, and the web console. Without a terminal it prints events as lines.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
+import type { DemoAction, DemoNodeState } from "../../web/contract.ts";
+import { startWeb } from "../../web/server.ts";
 import { renderEvents, renderStatus } from "../render/status.ts";
 import type { RenderOptions } from "../render/text.ts";
-import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
+import { DemoCluster, type DemoNode, type DemoOptions, LINKS } from "./cluster.ts";
+import { Faults } from "./faults.ts";
 import { IDLE_TIMEOUT_TEXT } from "./idle-timeout.ts";
 import { actingCoordinator, configure, placeWeb, settledCoordinator } from "./operator.ts";
 import { WebProbe } from "./probe.ts";
+import { Relay } from "./relay.ts";
 import { ClusterWatch } from "./watch.ts";
 
 const REDRAW_INTERVAL_MS = 100;
@@ -16,6 +20,7 @@ const WEB_POLL_INTERVAL_MS = 100;
 /** Identical events from several nodes within this time are shown once. */
 const SAME_EVENT_MS = 5_000;
 const SHOWN_EVENTS = 4;
+const CONSOLE_LABEL = "Web console: ";
 
 const ESCAPE = "\u001b[";
 const ENTER_SCREEN = `${ESCAPE}?1049h${ESCAPE}?25l`;
@@ -27,32 +32,27 @@ interface Live {
   readonly cluster: DemoCluster;
   readonly watch: ClusterWatch;
   readonly probe: WebProbe;
+  readonly faults: Faults;
+  /** Logs a browser in to the console. */
+  readonly loginLink: string;
   readonly note: (text: string) => void;
 }
 
 /** Runs until the user quits or a signal arrives. Resolves to the exit code. */
 export async function runLive(options: DemoOptions): Promise<number> {
   const terminal = process.stdout.isTTY === true && process.stdin.isTTY === true;
-  const cluster = await DemoCluster.create(options);
-  const printed = new Map<string, number>();
-  const onEvent = (event: ClusterEvent): void => {
-    if (terminal) return;
-    const before = printed.get(event.text);
-    if (before !== undefined && event.epochMs - before < SAME_EVENT_MS) return;
-    printed.set(event.text, event.epochMs);
-    process.stdout.write(`${new Date(event.epochMs).toISOString()} ${event.text}\n`);
-  };
-  const watch = new ClusterWatch(cluster.nodes, onEvent);
-  const probe = new WebProbe(cluster.webAddress, cluster.webPort, WEB_POLL_INTERVAL_MS);
   const notes: string[] = [];
   const note = (text: string): void => {
     notes.push(text);
     if (!terminal) process.stdout.write(`${new Date().toISOString()} ${text}\n`);
   };
-  const live: Live = { cluster, watch, probe, note };
   const quit = untilQuit();
-  const screen = terminal ? new Screen(live, notes, quit.now) : undefined;
+  const cleanups: (() => unknown)[] = [quit.forget];
+  let screen: Screen | undefined;
   try {
+    const live = await prepare(options, note, terminal ? () => {} : eventPrinter(), cleanups);
+    if (terminal) screen = new Screen(live, notes, quit.now);
+    else note(`${CONSOLE_LABEL}${live.loginLink}`);
     screen?.open();
     await Promise.race([begin(live), quit.asked]);
     await quit.asked;
@@ -65,11 +65,42 @@ export async function runLive(options: DemoOptions): Promise<number> {
     process.stderr.write(`${error.message}\n`);
     return 1;
   } finally {
-    quit.forget();
+    for (const cleanup of cleanups.reverse()) await cleanup();
+  }
+}
+
+/** Starts everything but the nodes, and adds what ends it to `cleanups`. */
+async function prepare(
+  options: DemoOptions,
+  note: Live["note"],
+  onEvent: (event: ClusterEvent) => void,
+  cleanups: (() => unknown)[],
+): Promise<Live> {
+  const cluster = await DemoCluster.create({ ...options, relayed: true });
+  cleanups.push(() => cluster.dispose());
+  const relay = await Relay.start(cluster.port, LINKS);
+  cleanups.push(() => relay.close());
+  const faults = new Faults(cluster, relay, note);
+  const web = await startWeb({ sockets: cluster.nodes.map(({ socketPath }) => socketPath), demo: faults });
+  const watch = new ClusterWatch(cluster.nodes, onEvent);
+  const probe = new WebProbe(cluster.webAddress, cluster.webPort, WEB_POLL_INTERVAL_MS);
+  cleanups.push(() => {
+    faults.close();
     probe.close();
     watch.close();
-    await cluster.dispose();
-  }
+    return web.close();
+  });
+  return { cluster, watch, probe, faults, note, loginLink: web.loginLink("demo", "administrator") };
+}
+
+function eventPrinter(): (event: ClusterEvent) => void {
+  const printed = new Map<string, number>();
+  return (event) => {
+    const before = printed.get(event.text);
+    if (before !== undefined && event.epochMs - before < SAME_EVENT_MS) return;
+    printed.set(event.text, event.epochMs);
+    process.stdout.write(`${new Date(event.epochMs).toISOString()} ${event.text}\n`);
+  };
 }
 
 /** A promise that is resolved by a signal or by `now`. */
@@ -86,8 +117,8 @@ function untilQuit(): { asked: Promise<void>; now: () => void; forget: () => voi
   return { asked, now, forget: cancel };
 }
 
-async function begin({ cluster, watch, note }: Live): Promise<void> {
-  for (const node of cluster.nodes) cluster.start(node);
+async function begin({ cluster, watch, faults, note }: Live): Promise<void> {
+  faults.startAll();
   note("Three nodes started; waiting for their first common view.");
   const all = cluster.nodes.length;
   const coordinator = await watch.waitFor((reports) => settledCoordinator(reports, all), cluster.progress);
@@ -101,8 +132,11 @@ async function begin({ cluster, watch, note }: Live): Promise<void> {
   note(`From a second terminal: npx systole status --socket ${cluster.nodes[0]?.socketPath ?? ""}`);
 }
 
-async function end({ cluster, watch }: Live): Promise<number> {
+async function end({ cluster, watch, faults }: Live): Promise<number> {
   watch.close();
+  // A node that is cut off could not agree on its departure with the others.
+  for (const { name, isCut } of faults.nodes()) if (isCut) faults.perform("heal", name);
+  faults.close();
   for (const node of cluster.nodes) {
     cluster.signal(node, "SIGCONT");
     cluster.signal(node, "SIGTERM");
@@ -159,20 +193,19 @@ class Screen {
   }
 
   #key(key: string): void {
-    const { cluster, watch, note } = this.#live;
+    const { cluster, watch, faults, note } = this.#live;
     const index = "123".indexOf(key);
     if (index >= 0) this.#selected = index;
     const node = cluster.nodes[this.#selected];
     if (node === undefined) return;
+    const state = faults.stateOf(node);
     if (key === "q" || key === "\u0003") this.#quit();
-    else if (key === "k") this.#break(node, "SIGKILL", "killed");
-    else if (key === "f") this.#break(node, "SIGSTOP", "frozen");
+    else if (key === "k") this.#perform("kill", node);
+    else if (key === "f") this.#perform(state.process === "frozen" ? "resume" : "freeze", node);
+    else if (key === "c") this.#perform(state.isCut ? "heal" : "cut", node);
     else if (key === "s") {
       if (cluster.isRunning(node)) note(`${node.name} runs already.`);
-      else {
-        cluster.start(node);
-        note(`${node.name} started again.`);
-      }
+      else this.#perform("restart", node);
     } else if (key === "m") {
       const other = watch.reports()[0];
       const client = other && watch.client(other.node.name);
@@ -185,19 +218,18 @@ class Screen {
       }
     } else if (index < 0) {
       const name = /^[\p{L}\p{N}\p{P}\p{S}]$/u.test(key) ? `The key ${key}` : "That key";
-      note(`${name} has no meaning here. Use 1, 2, 3, k, f, s, m or q.`);
+      note(`${name} has no meaning here. Use 1, 2, 3, k, f, c, s, m or q.`);
     }
     this.#draw();
   }
 
-  #break(node: DemoNode, signal: "SIGKILL" | "SIGSTOP", word: string): void {
-    const { cluster, note } = this.#live;
-    if (!cluster.isRunning(node)) {
-      note(`${node.name} is off already; press s to start it.`);
-      return;
+  #perform(action: DemoAction, node: DemoNode): void {
+    try {
+      this.#live.faults.perform(action, node.name);
+    } catch (error) {
+      if (!(error instanceof SystoleError)) throw error;
+      this.#live.note(error.message);
     }
-    cluster.signal(node, signal);
-    note(`You have ${word} ${node.name} (${signal}).`);
   }
 
   #draw(): void {
@@ -206,9 +238,12 @@ class Screen {
     const colour = process.env["NO_COLOR"] === undefined;
     const options: RenderOptions = { width: columns, colour, unicode: /utf-?8/i.test(process.env["LANG"] ?? "UTF-8") };
     const footer = this.#footer(options);
-    const body = this.#body(options).slice(0, Math.max(rows - footer.length - 1, 1));
-    const lines = [...body, ...Array.from({ length: rows - footer.length - body.length - 1 }, () => ""), ...footer];
-    process.stdout.write(`${ESCAPE}H${lines.map((line) => `${line}${CLEAR_LINE}`).join("\r\n")}${CLEAR_BELOW}`);
+    // The terminal wraps the link: cut or split here, it could not be opened.
+    const link = `${CONSOLE_LABEL}${this.#live.loginLink}`;
+    const bodyRows = rows - footer.length - Math.ceil(link.length / Math.max(columns, 1)) - 1;
+    const body = this.#body(options).slice(0, Math.max(bodyRows, 1));
+    const lines = [...body, ...Array.from({ length: bodyRows - body.length }, () => ""), ...footer, link];
+    process.stdout.write(`${ESCAPE}H${lines.join(`${CLEAR_LINE}\r\n`)}${CLEAR_BELOW}`);
   }
 
   #body(options: RenderOptions): string[] {
@@ -228,17 +263,30 @@ class Screen {
 
   /** Recent events and the key help, which are shown however small the screen is. */
   #footer(options: RenderOptions): string[] {
-    const { cluster, probe } = this.#live;
-    const name = cluster.nodes[this.#selected]?.name ?? "";
+    const { cluster, probe, faults } = this.#live;
+    const nodes = faults.nodes();
+    const selected = nodes[this.#selected];
+    const freeze = selected?.process === "frozen" ? "resume" : "freeze";
     const answer = probe.last;
     const fresh = answer !== undefined && Date.now() - answer.answeredEpochMs < 5 * WEB_POLL_INTERVAL_MS;
     const web = fresh ? `answers from ${answer.node} (process ${answer.pid})` : "does not answer";
-    const off = cluster.nodes.filter((node) => !cluster.isRunning(node)).map((node) => node.name);
+    const off = listed(
+      "switched off",
+      nodes.filter((node) => node.process === "off"),
+    );
+    const cut = listed(
+      "cut off",
+      nodes.filter((node) => node.isCut),
+    );
     const footerLines = [
-      `http://${cluster.webAddress}:${cluster.webPort}/ ${web}${off.length > 0 ? `   switched off: ${off.join(", ")}` : ""}`,
+      `http://${cluster.webAddress}:${cluster.webPort}/ ${web}${off}${cut}`,
       ...this.#notes.slice(-2),
-      `${name}:  1 2 3 select  k kill  f freeze  s start  m move web here  q quit`,
+      `${selected?.name}:  1 2 3 select  k kill  f ${freeze}  c ${selected?.isCut ? "heal" : "cut"}  s start  m move web here  q quit`,
     ];
     return [...this.#events(options), ...footerLines.map((line) => line.slice(0, options.width))];
   }
+}
+
+function listed(label: string, nodes: readonly DemoNodeState[]): string {
+  return nodes.length === 0 ? "" : `   ${label}: ${nodes.map(({ name }) => name).join(", ")}`;
 }

@@ -59,7 +59,7 @@ function commandPage(name: string, command: Command): string {
 
 function leaves(command: Command, words: string): readonly (readonly [words: string, command: Command])[] {
   const below = command.commands.flatMap((member) => leaves(member, `${words} ${member.name()}`));
-  const isFamily = command.commands.length > 0 && command.registeredArguments.length === 0;
+  const isFamily = command.commands.length > 0 && command.registeredArguments.length + command.options.length === 0;
   return isFamily ? below : [[words, command], ...below];
 }
 

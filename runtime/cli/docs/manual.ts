@@ -18,9 +18,9 @@ import { entry, section, text } from "./roff.ts";
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
 /** The pages by file name, such as systole-resource.1. */
-export function manPages(): ReadonlyMap<string, string> {
+export async function manPages(): Promise<ReadonlyMap<string, string>> {
   const io = processIo();
-  const program = createProgram(io);
+  const program = await createProgram(io);
   // `simulate` is loaded lazily, so the program has only a stub of it.
   const commands = program.commands.map((one) => (one.name() === "simulate" ? simulateCommand(io) : one));
   const pages = [...commandPages(program, commands)].map(([name, own]) => [`${name}.1`, own] as const);
@@ -75,5 +75,5 @@ function optionsPage(): string {
 const [, program, directory] = process.argv;
 if (program === fileURLToPath(import.meta.url) && directory !== undefined) {
   mkdirSync(directory, { recursive: true });
-  for (const [name, own] of manPages()) writeFileSync(join(directory, name), own);
+  for (const [name, own] of await manPages()) writeFileSync(join(directory, name), own);
 }

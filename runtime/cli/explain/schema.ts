@@ -116,6 +116,9 @@ const resourceSchema = Type.Object(
     node: Type.Optional(Type.String({ description: "Where it shall be; absent when it is to be stopped." })),
     role: Type.String(),
     activeOn: strings,
+    leftFailed: Type.Optional(
+      Type.Literal(true, { description: "It has failed, and is not recovered: it is blocked or not managed." }),
+    ),
     room: Type.Optional(
       Type.Object(
         { of: Type.String(), most: Type.Integer() },

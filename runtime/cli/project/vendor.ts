@@ -12,8 +12,8 @@ import { errorText, SystoleError } from "../../os/errors.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
-/** Source maps, man pages, the build stamp and the internal documentation. */
-const LEFT_OUT = /\.map$|^dist\/(man\/|\.built$)|^docs\/internals\//;
+/** Source maps, code caches (each is for one Node.js), man pages, the build stamp and the internal documentation. */
+const LEFT_OUT = /\.map$|^dist\/(man\/|[^/]+\.cache$|\.built$)|^docs\/internals\//;
 /** Members of package.json that only concern building and packing. */
 const BUILD_MEMBERS = ["scripts", "files", "directories", "bundleDependencies"];
 const DEPENDENCY_MEMBERS = ["devDependencies", "dependencies", "optionalDependencies"] as const;

@@ -1,4 +1,4 @@
-// Implements `systole report`: collects the data and writes the archive.
+// Implements `systole report`: collects the data and writes the archive or the page.
 
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
@@ -20,6 +20,7 @@ export interface ReportOptions extends SessionOptions {
   readonly since: string;
   readonly until?: string;
   readonly anonymous?: true;
+  readonly html?: true;
   readonly config: string;
 }
 
@@ -30,7 +31,7 @@ export async function writeReport(io: CliIo, file: string | undefined, options: 
     throw error;
   });
   const { takenEpochMs, silent } = data;
-  const directory = `systole-report-${new Date(takenEpochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
+  const directory = defaultName(takenEpochMs);
   const files = reportFiles(data, time, directory);
   const shown = options.anonymous ? anonymize(files, namesIn(data)) : files;
   const path = file ?? `${directory}.tar.gz`;
@@ -44,6 +45,24 @@ export async function writeReport(io: CliIo, file: string | undefined, options: 
   const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Review it before you share it.`;
   const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;
   printResult(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
+}
+
+export async function writeHtmlReport(io: CliIo, file: string | undefined, options: ReportOptions): Promise<void> {
+  const time = timeOf(options);
+  const { htmlReport } = await import("../../web/report.ts");
+  const { html, silent, withoutDetails } = await withClient(io, options, (client) => htmlReport(client, time));
+  const path = file ?? `${defaultName(Date.now())}.html`;
+  write(path, Buffer.from(html));
+  const notes = [
+    ...(silent.length === 0 ? [] : [`Warning: not online: ${silent.join(", ")}. What only they recorded is missing.`]),
+    ...(withoutDetails === 0 ? [] : [`${withoutDetails} resources are listed without their details.`]),
+  ];
+  const text = `${path} opens in a browser. Its secrets are redacted. Review it before you share it.`;
+  printResult(io, options, { file: path, silent, withoutDetails }, text, notes);
+}
+
+function defaultName(epochMs: number): string {
+  return `systole-report-${new Date(epochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
 }
 
 function namesIn({ cluster, nodes, silent }: ReportData): Parameters<typeof anonymize>[1] {

@@ -12,7 +12,7 @@ import { createProgram } from "../../../runtime/cli/program.ts";
 import { commandAt, suggestCommand } from "../../../runtime/cli/suggestions.ts";
 import { FakeNode, systole } from "./fake-node.ts";
 
-const program = createProgram(processIo());
+const program = await createProgram(processIo());
 
 test("each alias resolves to a command, and shadows none", () => {
   for (const [alias, command] of ALIASES) {

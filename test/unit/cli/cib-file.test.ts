@@ -106,9 +106,9 @@ test("more resources than these nodes can run are valid, with a warning", async 
   const many = (count: number, one: (at: number) => string) =>
     Array.from({ length: count }, (_, at) => one(at + 1)).join("");
   const nodes = many(64, (at) => `<node id="${at}" uname="n${at}"/>`);
-  const resources = many(800, (at) => `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"/>`);
+  const resources = many(1_600, (at) => `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"/>`);
   const stdin = `<cib><configuration><nodes>${nodes}</nodes><resources>${resources}</resources></configuration></cib>`;
   const { code, out } = await systole(["cib", "verify", "-"], { stdin });
   assert.equal(code, 0);
-  assert.match(out, /warning: .*800 resources\. A cluster of 64 nodes can run 7\d\d/);
+  assert.match(out, /warning: .*1600 resources\. A cluster of 64 nodes can run 14\d\d/);
 });

@@ -190,6 +190,7 @@ export class FakeNode {
   /** Called before a change is validated. */
   beforeChange: () => void = () => {};
   editStatus: (report: StatusReport) => StatusReport = (report) => report;
+  editOverview: (status: ApiResult<"overview">) => ApiResult<"overview"> = (status) => status;
   /** What `cib-check` reports about the quorum settings. */
   quorumProblems: readonly Problem[] = [];
   readonly socket: string;
@@ -273,7 +274,7 @@ export class FakeNode {
   #handlers(): ApiHandlers {
     return {
       status: () => this.editStatus(this.#status()),
-      overview: () => statusOfReport(this.#status()),
+      overview: () => this.editOverview(statusOfReport(this.#status())),
       "cib-query": () => ({ version: versionOf(this.cib), element: this.cib }),
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
       "cib-document": ({ number }) => documentAt(this, number),
@@ -315,10 +316,14 @@ export class FakeNode {
         problems: [...(await checkUse(configuration, bundledManifest)), ...this.quorumProblems],
       }),
       events: (question) => {
-        const events = this.events.recent(question.limit).filter(eventFilter(question));
+        const events = this.events
+          .recent(Number.POSITIVE_INFINITY)
+          .filter(eventFilter(question))
+          .slice(-question.limit);
         return { events, silent: ["n3"] };
       },
       why: () => ({ placements: [] }),
+      links: () => ({ transport: "udp", nodes: [] }),
       checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),

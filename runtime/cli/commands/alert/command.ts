@@ -1,7 +1,7 @@
 // Defines `systole alert`: notifications about cluster events.
 
 import { type Command, Option } from "commander";
-import { ALERT_KINDS } from "../../../model/edits/alert.ts";
+import { ALERT_KINDS } from "../../../model/edits/alert-kinds.ts";
 import type { CliIo } from "../../io.ts";
 import { commandGroup, nodeVerb, previewVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";

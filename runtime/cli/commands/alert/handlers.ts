@@ -2,7 +2,7 @@
 
 import * as library from "../../../client/alerts.ts";
 import { given } from "../../../kernel/objects.ts";
-import type { AlertKind } from "../../../model/edits/alert.ts";
+import type { AlertKind } from "../../../model/edits/alert-kinds.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { readPairs } from "../../pairs.ts";

@@ -1,6 +1,7 @@
 // Handlers of `cib history`, `cib show` and `cib undo`.
 
 import * as library from "../../../client/cib/history.ts";
+import * as undo from "../../../client/cib/undo.ts";
 import { formatVersion } from "../../../kernel/cib/version.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { SystoleError } from "../../../os/errors.ts";
@@ -57,7 +58,7 @@ export interface UndoFlags extends ChangeOptions {
 export async function undoChange(io: CliIo, options: UndoFlags, argument: string): Promise<void> {
   const number = numberOf(argument);
   await withClient(io, options, async (session) => {
-    const change = await library.undoChange(session, number);
+    const change = await undo.undoChange(session, number);
     if (options.dryRun || options.plan) return printDryRun(io, options, change);
     await printApplied(io, options, await applyChange(io, options, change), {
       data: ({ changed, version }) => ({ changed, version }),

@@ -1,13 +1,7 @@
 // Prompts and output of `systole fence`, `fence confirm` and `fencing`.
 
-import {
-  confirmFenced,
-  type DeviceStatus,
-  type FencingStatus,
-  fence,
-  fencingStatus,
-  readsOff,
-} from "../../../client/fencing.ts";
+import { deviceNotes, NO_DEVICE, NO_READER, OTHER_MACHINE } from "../../../client/diagnostics/fencing-readiness.ts";
+import { confirmFenced, type DeviceStatus, type FencingStatus, fence, fencingStatus } from "../../../client/fencing.ts";
 import { refused } from "../../../os/errors.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
@@ -15,12 +9,9 @@ import { printable } from "../../render/text.ts";
 import { applyOptions } from "../../run-change.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
-/** BMCs, which lose power together with their server. */
-const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
-
 const MACHINES = {
   same: "switches the right machine, as its UUID or host name shows",
-  other: "would switch ANOTHER MACHINE: its UUID is not that of this node. Correct pcmk_host_map, or the address",
+  other: OTHER_MACHINE,
 } as const;
 
 export interface FenceFlags extends SessionOptions {
@@ -84,19 +75,9 @@ function nodeLines(
   devices: readonly DeviceStatus[],
   { hasReader, isOnline }: { readonly hasReader: boolean; readonly isOnline: boolean },
 ): string[] {
-  if (!hasReader) return ["No other node is online that could fence it."];
-  if (devices.length === 0)
-    return ["No fence device can switch it. Add one, or correct its pcmk_host_map or pcmk_host_list."];
-  const bmcOnly = devices.every(({ type }) => BMC_TYPES.test(type))
-    ? ["When this server loses all power, nothing can read that it is off. A device of another kind closes this gap."]
-    : [];
-  const wrong = devices
-    .filter((device) => isOnline && readsOff(device))
-    .map(
-      ({ id }) =>
-        `${id} reads "off", but this node is on. If the node runs on another supply, as after a fence that failed halfway, switch this one on. Otherwise ${id} is WRONG: check its machine or outlet for the node (pcmk_host_map).`,
-    );
-  return [...devices.flatMap(deviceLines), ...wrong, ...bmcOnly];
+  if (!hasReader) return [NO_READER];
+  if (devices.length === 0) return [NO_DEVICE];
+  return [...devices.flatMap(deviceLines), ...deviceNotes(devices, isOnline)];
 }
 
 /** Nodes with the same reading share a line; each failure has its own. */

@@ -3,7 +3,6 @@
 import type { Command } from "commander";
 import { readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, refused } from "../../../os/errors.ts";
-import { proposePermissions } from "../../../plugin-host/audit.ts";
 import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 
@@ -25,7 +24,8 @@ export function permissionsCommand(io: CliIo): Command {
     "systole plugin permissions audit.jsonl",
   ])
     .argument("<file>", 'what "systole node --audit FILE" has written')
-    .action((file: string, options: { json?: true }) => {
+    .action(async (file: string, options: { json?: true }) => {
+      const { proposePermissions } = await import("../../../plugin-host/audit.ts");
       const { proposals, unreadable } = proposePermissions(readAudit(file));
       if (options.json) {
         io.out(`${JSON.stringify({ proposals, unreadable })}\n`);

@@ -1,0 +1,89 @@
+// Output of `systole what-if`: a line for each node, or the details of one.
+
+import {
+  type Downtime,
+  type Effect,
+  isOutage,
+  type NodeLoss,
+  type WhatIfReport,
+} from "../../../client/what-if/types.ts";
+import { whatIf } from "../../../client/what-if/what-if.ts";
+import { someNames } from "../../../client/what-if/wording.ts";
+import { refused } from "../../../os/errors.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";
+import { type SessionOptions, withClient } from "../../session.ts";
+
+export interface WhatIfFlags extends SessionOptions {
+  readonly devices: boolean;
+}
+
+const SOURCES = { recorded: "recorded", configured: "configured", none: "nothing is recorded" } as const;
+
+export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | undefined): Promise<void> {
+  const report = await withClient(io, flags, (session) => whatIf(session, { node, readDevices: flags.devices }));
+  if (flags.json) io.out(`${JSON.stringify({ ok: report.isSurvived, ...report })}\n`);
+  else io.out(`${reportLines(report, node !== undefined, renderOptions(io)).join("\n")}\n`);
+  if (!report.isSurvived) throw refused("not-survived", "");
+}
+
+function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOptions): string[] {
+  const { losses, offlineNodes, alreadyDown } = report;
+  const remarks = [
+    ...new Set(losses.flatMap(({ warnings }) => warnings.map(({ text }) => `Warning: ${text}`))),
+    ...(offlineNodes.length === 0 ? [] : [`Offline already: ${offlineNodes.join(", ")}.`]),
+    ...(alreadyDown.length === 0 ? [] : [`Down already, and not counted: ${someNames(alreadyDown)}.`]),
+    ...report.notes.map(({ text }) => text),
+    ...(isDetailed ? [] : ['"systole what-if NODE" shows the details.']),
+  ];
+  const sections = [
+    wrap(report.summary, "", screen, report.isSurvived ? "good" : "bad"),
+    ...(isDetailed ? losses.flatMap((loss) => detailSections(loss, screen)) : [overviewLines(losses, screen)]),
+    remarks.flatMap((text) => wrap(text, "", screen)),
+  ];
+  return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
+}
+
+function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {
+  const rows = losses.map(({ node, isSurvived, downtime }) => [
+    span(node, "bold"),
+    isSurvived ? span("survived", "good") : span("NOT SURVIVED", "bad"),
+    span(isSurvived && downtime !== undefined ? `downtime: ${downtime.text}` : ""),
+  ]);
+  const heads = columns(rows, "  ", screen);
+  return losses.flatMap(({ summary }, at) => [heads[at] ?? "", ...wrap(summary, "  ", screen)]);
+}
+
+function detailSections({ quorum, fencing, effects, downtime }: NodeLoss, screen: RenderOptions): string[][] {
+  const heading = (text: string): string => line([span(text, "bold")], screen);
+  const services = effects.length === 0 ? ["  No service is affected."] : effectLines(effects, screen);
+  return [
+    [heading("Quorum and fencing"), ...wrap(quorum.text, "  ", screen), ...wrap(fencing.text, "  ", screen)],
+    [heading("Services"), ...services],
+    downtime === undefined
+      ? []
+      : [heading(`Longest downtime: ${downtime.text} (${downtime.resource})`), ...stepLines(downtime, screen)],
+  ];
+}
+
+function effectLines(effects: readonly Effect[], screen: RenderOptions): string[] {
+  const rows = effects.map((effect) => [
+    span(`  ${effect.resource}`),
+    span(effect.text, isOutage(effect) ? "bad" : "plain"),
+    span(effect.downtime === undefined ? "" : `downtime: ${effect.downtime.text}`),
+  ]);
+  const heads = columns(rows, "  ", screen);
+  return effects.flatMap(({ reasons }, at) => [
+    heads[at] ?? "",
+    ...reasons.flatMap(({ text }, index) => wrap(`${index === 0 ? "because" : "and"} ${text}`, "    ", screen)),
+  ]);
+}
+
+function stepLines({ steps }: Downtime, screen: RenderOptions): string[] {
+  const rows = steps.map(({ action, resource, node, durationMs, source }) => [
+    span(`  ${action} ${resource === undefined ? node : `${resource} on ${node}`}`),
+    span(source === "none" ? "?" : `${(durationMs / 1_000).toFixed(2)} s`),
+    span(SOURCES[source], "dim"),
+  ]);
+  return columns(rows, "  ", screen);
+}

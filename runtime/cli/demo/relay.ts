@@ -1,0 +1,54 @@
+// The network of the interactive demo, which can be cut without root. Each node's file lists its peers at addresses of this relay.
+// The relay has its own thread: a launcher that waits for its terminal must not separate the nodes.
+
+import { once } from "node:events";
+import type { Worker } from "node:worker_threads";
+import { errorText, SystoleError } from "../../os/errors.ts";
+import { startOrdinaryWorker } from "../../os/threads.ts";
+
+/** A node on one link: where it listens, and where its peers send to. */
+export interface LinkAddresses {
+  readonly own: string;
+  readonly relayed: string;
+}
+
+export interface RelaySettings {
+  readonly port: number;
+  /** By link, then by node. */
+  readonly links: readonly (readonly LinkAddresses[])[];
+  /** By node: 1 while it is cut off. Shared between the threads. */
+  readonly cut: Uint8Array;
+}
+
+export class Relay {
+  readonly #worker: Worker;
+  readonly #cut: Uint8Array;
+
+  private constructor(worker: Worker, cut: Uint8Array) {
+    this.#worker = worker;
+    this.#cut = cut;
+  }
+
+  /** @throws SystoleError `socket-failed` */
+  static async start(port: number, links: RelaySettings["links"]): Promise<Relay> {
+    const cut = new Uint8Array(new SharedArrayBuffer(links[0]?.length ?? 0));
+    const workerData: RelaySettings = { port, links, cut };
+    const worker = startOrdinaryWorker("demo-relay", { workerData });
+    await once(worker, "message").catch((error: unknown) => {
+      throw new SystoleError("socket-failed", `The demo's network did not start: ${errorText(error)}. Start it again.`);
+    });
+    return new Relay(worker, cut);
+  }
+
+  isCut(index: number): boolean {
+    return Atomics.load(this.#cut, index) === 1;
+  }
+
+  setCut(index: number, isCut: boolean): void {
+    Atomics.store(this.#cut, index, isCut ? 1 : 0);
+  }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+}

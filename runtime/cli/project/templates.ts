@@ -1,0 +1,17 @@
+// The kinds of project that `systole new` creates, and their templates.
+
+import { readdirSync } from "node:fs";
+import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { releaseFile } from "../../plugin-host/release.ts";
+
+export const PROJECT_KINDS = [...PLUGIN_KINDS, "cluster"] as const;
+
+/** The template in templates/KIND. Each other one is in templates/KIND-TEMPLATE. */
+export const MINIMAL_TEMPLATE = "minimal";
+
+export const TEMPLATES = releaseFile("templates", "../templates");
+
+export function templatesOf(kind: string): string[] {
+  const others = readdirSync(TEMPLATES).filter((directory) => directory.startsWith(`${kind}-`));
+  return [MINIMAL_TEMPLATE, ...others.map((directory) => directory.slice(kind.length + 1)).sort()];
+}

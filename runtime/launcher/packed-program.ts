@@ -1,0 +1,120 @@
+// Runs a program from its pack, NAME.pack, which holds its chunks as CommonJS functions. Node's loader of ES modules takes several times as long, and
+// accepts no code cache from a read-only installation. See docs/internals/startup.md.
+
+import type { Script } from "node:vm";
+import { openPack, type Pack } from "./pack.ts";
+
+const { statSync } = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
+const { fileURLToPath } = process.getBuiltinModule("node:url");
+const vm = process.getBuiltinModule("node:vm");
+
+/** The name of the entry point in every pack. */
+const MAIN = "./main.mjs";
+
+/** Built-in modules that take milliseconds to load, and that most commands import but never call. Each exports a plain object. */
+const COSTLY = /^node:(child_process|crypto|zlib|worker_threads|(fs|readline|stream)\/promises)$/;
+
+/** What an entry point exports in place of a top-level `await`, which CommonJS lacks. */
+interface Exports {
+  readonly finished?: Promise<void>;
+}
+
+/** runtime/build-packs.mjs wraps each chunk in such a function. */
+type Chunk = (module: { exports: Exports }, require: (name: string) => unknown, importMeta: { url: string }) => void;
+
+export class PackedProgram {
+  readonly sources: Pack;
+  /** V8 accepts only its own code, so each build of Node.js has its own file. */
+  readonly cachePath: string;
+  readonly #directory: string;
+  readonly #path: string;
+  readonly #cache: Pack | undefined;
+  readonly #scripts = new Map<string, Script>();
+
+  /** `directory` is a file URL that ends in a slash. */
+  constructor(directory: string, name: string) {
+    const base = fileURLToPath(directory + name);
+    this.#directory = directory;
+    this.#path = `${base}.pack`;
+    this.sources = openPack(this.#path);
+    this.cachePath = `${base}.${nodeBuild()}.cache`;
+    this.#cache = openCache(this.cachePath, this.sources.id);
+  }
+
+  /** Compiles a chunk, once. */
+  script(name: string): Script {
+    const known = this.#scripts.get(name);
+    if (known !== undefined) return known;
+    const source = this.sources.read(name);
+    if (source === undefined) throw new Error(`${this.#path} lacks ${name}. Install Systole again.`);
+    const filename = this.#path + name.slice(1);
+    const script = new vm.Script(source.toString(), { filename, cachedData: this.#cache?.read(name) });
+    this.#scripts.set(name, script);
+    return script;
+  }
+
+  /** Each run has its own instances of the modules. */
+  async run(): Promise<void> {
+    const loaded = new Map<string, Exports>();
+    const load = (name: string): Exports => {
+      const known = loaded.get(name);
+      if (known !== undefined) return known;
+      const module = { exports: {} };
+      const chunk: Chunk = this.script(name).runInThisContext();
+      chunk(module, require, { url: this.#directory + name.slice(2) });
+      loaded.set(name, module.exports);
+      return module.exports;
+    };
+    const requireExternal = createRequire(this.#path);
+    const require = (name: string): unknown => {
+      if (name.startsWith("./")) return load(name);
+      if (/^(file|data):/.test(name)) return importing(name);
+      return COSTLY.test(name) ? onFirstUse(() => requireExternal(name)) : requireExternal(name);
+    };
+    await load(MAIN).finished;
+  }
+}
+
+/** Two builds of one release may lay out V8's heap differently, which V8 does not always check. Their sizes tell them apart. */
+function nodeBuild(): string {
+  return `${process.version}-${process.arch}-${statSync(process.execPath, { throwIfNoEntry: false })?.size}`;
+}
+
+/** V8 checks only the length of the source, so the cache of another build must not reach it. Without a cache, the program merely starts more slowly. */
+function openCache(path: string, id: string): Pack | undefined {
+  try {
+    const cache = openPack(path);
+    return cache.id === id ? cache : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** `import(url)` of a plugin has become a promise of a copy of `require(url)`. The copy keeps `then`, so that promise resolves to the module. */
+function importing(url: string): PromiseLike<unknown> {
+  const module = import(url);
+  // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited.
+  return { then: module.then.bind(module) };
+}
+
+function onFirstUse(load: () => object): object {
+  let module: object | undefined;
+  const loaded = (): object => {
+    module ??= load();
+    return module;
+  };
+  return new Proxy(
+    {},
+    {
+      get: (_, key) => Reflect.get(loaded(), key),
+      has: (_, key) => key in loaded(),
+      // These two serve `import * as`, which copies the module.
+      ownKeys: () => Reflect.ownKeys(loaded()),
+      getOwnPropertyDescriptor: (_, key) => {
+        const descriptor = Reflect.getOwnPropertyDescriptor(loaded(), key);
+        return descriptor && { ...descriptor, configurable: true };
+      },
+    },
+  );
+}

@@ -1,0 +1,22 @@
+// The table of commands, from which each is loaded by its name, agrees with their definitions.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Command } from "commander";
+import { createProgram, outline } from "../../../runtime/cli/program.ts";
+import { commandAt } from "../../../runtime/cli/suggestions.ts";
+import { SILENT } from "../../docs/commands-page.ts";
+
+const whole = await createProgram(SILENT);
+const namesIn = (program: Command) => program.commands.map((command) => command.name());
+
+test("the table has the names of all commands", async () => {
+  assert.deepEqual(namesIn(await outline(SILENT, undefined)), namesIn(whole));
+});
+
+test("a command that is loaded alone is the same as in the whole program", async () => {
+  for (const command of whole.commands) {
+    const alone = commandAt(await outline(SILENT, command.name()), [command.name()]);
+    assert.equal(alone?.helpInformation(), command.helpInformation());
+  }
+});
