@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { AgentHarness, type HarnessResource } from "../interop/agent-harness.ts";
+import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { cpuTimeMs } from "./processes.ts";
@@ -40,14 +41,9 @@ interface Pair {
 
 function pairsIn(directory: string): readonly Pair[] {
   const nginx = join(directory, "nginx.conf");
-  const redis = join(directory, "redis.conf");
   writeFileSync(
     nginx,
     `pid ${directory}/nginx.pid; error_log ${directory}/nginx.log; events {}\nhttp { server { listen 127.0.0.1:80; } }`,
-  );
-  writeFileSync(
-    redis,
-    `bind 127.0.0.1\nsave ""\ndir ${directory}\npidfile ${directory}/redis.pid\nunixsocket ${directory}/redis.sock\n`,
   );
   return [
     {
@@ -67,18 +63,6 @@ function pairsIn(directory: string): readonly Pair[] {
       parameters: { configuration: nginx },
       theirs: "nginx",
       environment: { configfile: nginx, httpd: "/usr/sbin/nginx", port: "80" },
-    },
-    {
-      ours: "redis",
-      parameters: { configuration: redis, user: "root" },
-      theirs: "redis",
-      environment: {
-        config: redis,
-        rundir: directory,
-        pidfile_name: "redis.pid",
-        socket_name: "redis.sock",
-        user: "root",
-      },
     },
   ];
 }
@@ -150,6 +134,8 @@ async function measure(pair: Pair, resource: HarnessResource, directory: string,
   const [own, shell] = [median(ours), median(theirs)];
   const names = `${pair.ours.padEnd(12)} ${own.toFixed(2).padStart(6)} ms   ${pair.theirs.padEnd(12)} ${shell.toFixed(1).padStart(6)} ms`;
   process.stdout.write(`  ${names}   ${(shell / own).toFixed(0)} times as much\n`);
+  const name = `Monitor of ${pair.ours}, CPU time`;
+  reportComparison({ name, peer: `OCF agent ${pair.theirs}`, ours: own, theirs: shell, unit: "ms" });
 }
 
 async function inside(rounds: number): Promise<void> {
@@ -186,5 +172,6 @@ export async function benchAgents(options: readonly string[]): Promise<void> {
   const main = fileURLToPath(new URL("main.ts", import.meta.url));
   const args = ["--net", "--mount", process.execPath, "--import", "tsx", main, "agents", ...options];
   const { status } = spawnSync("unshare", args, { stdio: "inherit", env: { ...process.env, [INSIDE]: "1" } });
-  if (status !== 0) throw new Error("It needs root, and the right to make network and mount namespaces.");
+  if (status !== 0)
+    throw new Error("The benchmark has failed. It needs root, and the right to make network and mount namespaces.");
 }

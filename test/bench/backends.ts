@@ -25,9 +25,9 @@ const NO_CHAIN = { primaryNumber: 0, seniority: 0 };
 const REALTIME = ["chrt", "--rr", "10"];
 const DEFAULT_ROUNDS = 3;
 /** Time for all nodes to start and form a view. */
-const SETTLE_MS = 15_000;
-const IDLE_MS = 10_000;
-const TALK_SECONDS = 5;
+const DEFAULT_SETTLE_SECONDS = 15;
+/** Of the idle time, and of the stream of messages. */
+const DEFAULT_SECONDS = 5;
 
 /** Three nodes on a backend. */
 interface Testbed {
@@ -91,7 +91,7 @@ const BACKENDS: Readonly<Record<string, (t: TestContext) => Promise<Testbed>>> =
 };
 
 /** CPU milliseconds per second of a node and its daemons. */
-async function idle({ field: cluster, daemons }: Testbed): Promise<number> {
+async function idle({ field: cluster, daemons }: Testbed, seconds: number): Promise<number> {
   const pids: number[] = [];
   for (const node of cluster.nodes) {
     pids.push(...(await processesOf(cluster, node, "systole.mjs")).slice(0, 1));
@@ -100,7 +100,7 @@ async function idle({ field: cluster, daemons }: Testbed): Promise<number> {
   const ran = (): number => pids.reduce((sum, pid) => sum + cpuTimeMs(pid), 0);
   const before = ran();
   const beganMs = performance.now();
-  await wait(IDLE_MS);
+  await wait(seconds * 1_000);
   return ((ran() - before) / cluster.nodes.length / (performance.now() - beganMs)) * 1_000;
 }
 
@@ -116,7 +116,7 @@ async function detection({ field: cluster, lose, mend }: Testbed): Promise<numbe
   return tookMs;
 }
 
-async function messages({ field: cluster, enter }: Testbed): Promise<number> {
+async function messages({ field: cluster, enter }: Testbed, seconds: number): Promise<number> {
   const talkers = cluster.nodes.map((node) => {
     const program = [...REALTIME, process.execPath, "--import", import.meta.resolve("tsx"), TALKER];
     const [command = "", ...args] = [...enter(node), ...program];
@@ -127,7 +127,7 @@ async function messages({ field: cluster, enter }: Testbed): Promise<number> {
     });
     const config = loadConfig(node.configPath);
     const start = networkStart(config, { key: readKeyFile(config.keyFile) }, Date.now(), FEATURE_LEVEL, NO_CHAIN);
-    const talk: Talk = { start, seconds: TALK_SECONDS };
+    const talk: Talk = { start, seconds };
     talker.send(talk);
     return talker;
   });
@@ -140,7 +140,7 @@ async function messages({ field: cluster, enter }: Testbed): Promise<number> {
   }
 }
 
-async function measure(testbed: Testbed): Promise<Figures> {
+async function measure(testbed: Testbed, settleSeconds: number, seconds: number): Promise<Figures> {
   const { field: cluster } = testbed;
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
@@ -149,10 +149,10 @@ async function measure(testbed: Testbed): Promise<Figures> {
   // Answering status requests costs a node more than idling.
   cluster.watch.close();
   for (const node of cluster.nodes) cluster.start(node);
-  await wait(SETTLE_MS);
-  const idleMs = await idle(testbed);
+  await wait(settleSeconds * 1_000);
+  const idleMs = await idle(testbed, seconds);
   for (const node of cluster.nodes) await cluster.powerOff(node);
-  return { idleMs, detectionMs, perSecond: await messages(testbed) };
+  return { idleMs, detectionMs, perSecond: await messages(testbed, seconds) };
 }
 
 /** Prints each round, and the medians as a table. */
@@ -163,6 +163,8 @@ export async function benchBackends(options: readonly string[]): Promise<void> {
     return;
   }
   const rounds = numberOption(options, "rounds", DEFAULT_ROUNDS);
+  const settleSeconds = numberOption(options, "settle", DEFAULT_SETTLE_SECONDS);
+  const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   const chosen = Object.entries(BACKENDS).filter(([name]) => options.includes(name));
   const backends = chosen.length > 0 ? chosen : Object.entries(BACKENDS);
   const all = new Map<string, Figures[]>(backends.map(([name]) => [name, []]));
@@ -170,7 +172,7 @@ export async function benchBackends(options: readonly string[]): Promise<void> {
     for (const [name, make] of backends) {
       // A test cluster needs a test context, which guarantees its cleanup.
       await test(`${name}, round ${round}`, async (t) => {
-        const figures = await measure(await make(t));
+        const figures = await measure(await make(t), settleSeconds, seconds);
         all.get(name)?.push(figures);
         process.stdout.write(`${name}: ${JSON.stringify(figures)}\n`);
       });

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab } from "../interop/corosync-lab.ts";
 import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 
 const STATE = { systole: "/run/bench-systole", pacemaker: "/run/bench-pacemaker" } as const;
@@ -99,11 +100,14 @@ export async function benchCorosyncFailover(runs: number): Promise<void> {
       ]);
       process.stdout.write(`Systole ${systole.toFixed(0)} ms, Pacemaker ${pacemaker.toFixed(0)} ms\n`);
       times.push({ systole, pacemaker });
+      if (times.length === runs) break;
       lab.start(VICTIM);
       cluster.start(cluster.node(VICTIM));
       await cluster.together(...cluster.nodes);
     }
-    const middle = (who: Manager): string => median(times.map((time) => time[who])).toFixed(0);
+    const middle = (who: Manager): number => Math.round(median(times.map((time) => time[who])));
+    const name = "Failover on the same Corosync daemons";
+    reportComparison({ name, peer: "Pacemaker", ours: middle("systole"), theirs: middle("pacemaker"), unit: "ms" });
     process.stdout.write(
       `medians of ${runs} runs, token ${TOKEN_MS} ms: Systole ${middle("systole")} ms, Pacemaker ${middle("pacemaker")} ms\n`,
     );

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
+import { reportComparison } from "./comparison.ts";
 import { benchCorosyncFailover } from "./corosync-failover.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
@@ -73,6 +74,16 @@ function benchMessages(rounds: number): void {
     process.stdout.write(formatFigures("C      ", beside));
     const shares = ours.map(({ perSecond }, round) => perSecond / (beside[round]?.perSecond ?? Number.NaN));
     process.stdout.write(`Systole sends ${median(shares).toFixed(2)} times as many messages as C\n`);
+    const report = (name: string, pick: (figures: Figures) => number): void =>
+      reportComparison({
+        name,
+        peer: "a C program",
+        ours: median(ours.map(pick)),
+        theirs: median(beside.map(pick)),
+        unit: "µs",
+      });
+    report("Corosync: time per message in a stream", ({ perSecond }) => 1e6 / perSecond);
+    report("Corosync: round trip of a message", ({ medianUs }) => medianUs);
   } finally {
     lab.remove();
   }

@@ -21,6 +21,7 @@ export function benchFailover(options: readonly string[]): void {
       process.stdout.write(stdout);
       const result = JSON.parse(stdout);
       if (result.ok === true) results.push(result);
+      else process.exitCode = 1;
     }
     const medians = FIGURES.map(
       (figure) => `${figure} ${median(results.map((result) => result[figure] ?? Number.NaN))}`,

@@ -2,11 +2,17 @@
 // Debian's fence agents run against the same devices, alternating with ours.
 
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { basename } from "node:path";
 import { parseArgs } from "node:util";
-import { ADDRESS, FenceHarness, freePort, missing } from "../interop/fence-harness.ts";
+import { freePort } from "../free-port.ts";
+import { ADDRESS, FenceHarness, missing } from "../interop/fence-harness.ts";
+import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { cpuTimeMs } from "./processes.ts";
 
+/** Not the PATH: Systole has fence agents of the same names. */
+const DEBIAN = "/usr/sbin";
 const DEFAULT_ROUNDS = 30;
 /** Debian's agent runs once per this many calls of ours. */
 const THEIRS_EVERY = 5;
@@ -16,7 +22,6 @@ const STATUSES_AT_ONCE = 10;
 interface Rival {
   readonly label: string;
   readonly simulator: ConstructorParameters<typeof FenceHarness>[0];
-  readonly protocol: "udp" | "tcp";
   readonly start: readonly string[];
   readonly type: string;
   readonly target?: string;
@@ -32,33 +37,30 @@ const RIVALS: readonly Rival[] = [
   {
     label: "IPMI",
     simulator: "bmc-sim",
-    protocol: "udp",
     start: ["--engine", "py"],
     type: "systole:ipmi",
     parameters: (port) => ({ addresses: ADDRESS, port, ...USER, cipherSuite: "3" }),
-    theirs: ["fence_ipmilan", ...LOGIN, "-P", "-C", "3", "--power-wait=0"],
-    needs: { ipmi_sim: "openipmi", fence_ipmilan: "fence-agents", ipmitool: "ipmitool" },
+    theirs: [`${DEBIAN}/fence_ipmilan`, ...LOGIN, "-P", "-C", "3", "--power-wait=0"],
+    needs: { ipmi_sim: "openipmi", [`${DEBIAN}/fence_ipmilan`]: "fence-agents", ipmitool: "ipmitool" },
   },
   {
     label: "power switch (SNMP 1)",
     simulator: "pdu-sim",
-    protocol: "udp",
     start: [],
     type: "systole:pdu",
     target: "3",
     parameters: (port) => ({ address: ADDRESS, port, community: "private" }),
-    theirs: ["fence_apc_snmp", "-c", "private", "-n", "3"],
-    needs: { snmpd: "snmpd", python3: "python3", fence_apc_snmp: "fence-agents", snmpget: "snmp" },
+    theirs: [`${DEBIAN}/fence_apc_snmp`, "-c", "private", "-n", "3"],
+    needs: { snmpd: "snmpd", python3: "python3", [`${DEBIAN}/fence_apc_snmp`]: "fence-agents", snmpget: "snmp" },
   },
   {
     label: "Redfish",
     simulator: "redfish-sim",
-    protocol: "tcp",
     start: [],
     type: "systole:redfish",
     parameters: (port) => ({ addresses: ADDRESS, port, ...USER }),
-    theirs: ["fence_redfish", ...LOGIN, "--ssl-insecure"],
-    needs: { python3: "python3", openssl: "openssl", fence_redfish: "fence-agents" },
+    theirs: [`${DEBIAN}/fence_redfish`, ...LOGIN, "--ssl-insecure"],
+    needs: { python3: "python3", openssl: "openssl", [`${DEBIAN}/fence_redfish`]: "fence-agents" },
   },
 ];
 
@@ -77,9 +79,11 @@ export async function benchFence(options: readonly string[]): Promise<void> {
 }
 
 async function measure(rival: Rival, rounds: number): Promise<string[]> {
-  const { simulator, protocol, start, type, target = ADDRESS, theirs } = rival;
+  const { simulator, start, type, target = ADDRESS, theirs } = rival;
+  if (!readFileSync(theirs[0], "utf8").includes("from fencing import"))
+    throw new Error(`${theirs[0]} is not the agent of Debian's package fence-agents.`);
   const harness = new FenceHarness(simulator);
-  const port = `${await freePort(protocol)}`;
+  const port = `${await freePort()}`;
   harness.device("start", "--port", port, ...start);
   try {
     const parameters = {
@@ -121,6 +125,8 @@ async function measure(rival: Rival, rounds: number): Promise<string[]> {
       times.theirReboot.push(await timed(agent("reboot")));
     }
     const { status, reboot: rebooted, ran, theirStatus, theirReboot } = times;
+    const about = { name: `Power status: ${rival.label}`, peer: basename(theirs[0]), unit: "ms" };
+    reportComparison({ ...about, ours: median(status), theirs: median(theirStatus) });
     return [status, rebooted, ran, theirStatus, theirReboot].map((all) => median(all).toFixed(1));
   } finally {
     await harness.close();

@@ -15,10 +15,13 @@ export function dummies(count: number, provider: string, type: string): string {
   return Array.from({ length: count }, (_, at) => one(`r${at}`)).join("");
 }
 
-/** Describes how many run after what time. Counts their state files, which puts no load on Pacemaker. */
-export async function startUnderPacemaker(resources: number, limitMs: number): Promise<string> {
+/** How many run after what time, or what this machine lacks. Counts their state files, which puts no load on Pacemaker. */
+export async function startUnderPacemaker(
+  resources: number,
+  limitMs: number,
+): Promise<{ readonly running: number; readonly seconds: number } | string> {
   const lacking = corosyncMissing() || missing({ pacemakerd: "pacemaker" });
-  if (lacking) return `skipped: ${lacking}`;
+  if (lacking) return lacking;
   const lab = new CorosyncLab(3);
   try {
     const shell = (node: string, script: string) => lab.run("exec", node, "sh", "-c", script);
@@ -34,7 +37,7 @@ export async function startUnderPacemaker(resources: number, limitMs: number): P
       const counts = ["n1", "n2", "n3"].map((node) => Number(shell(node, "find /run -name 'Dummy-*.state' | wc -l")));
       running = counts.reduce((sum, count) => sum + count);
     }
-    return `${running} run after ${((performance.now() - beganMs) / 1_000).toFixed(1)} s`;
+    return { running, seconds: (performance.now() - beganMs) / 1_000 };
   } finally {
     lab.remove();
   }

@@ -14,18 +14,28 @@ interface Benchmark {
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   agents: {
     summary:
-      "processor time of a monitor: agents of the release beside Debian's resource-agents, for the same services [--rounds N]",
+      "CPU time of a monitor: agents of the release beside Debian's resource-agents, for the same services [--rounds N]",
     run: async (options) => (await import("./agents.ts")).benchAgents(options),
+  },
+  all: {
+    summary:
+      "all figures of docs/performance.md in 24 minutes, with a table and a chart of the ratios to the peers [--into DIRECTORY] [--only NAME,NAME [--options=TEXT]] [--busy]",
+    run: async (options) => (await import("./all/all.ts")).benchAll(options),
   },
   backends: {
     summary:
-      "udp, corosync and heartbeat: messages of 1 KB, processor time of an idle node, time until a lost node is noticed [NAME...] [--rounds N]",
+      "udp, corosync and heartbeat: messages of 1 KB, CPU time of an idle node, time until a lost node is noticed [NAME...] [--rounds N] [--settle SECONDS] [--seconds N]",
     run: async (options) => (await import("./backends.ts")).benchBackends(options),
   },
   cib: {
     summary:
       "changes of the configuration on three nodes, small and with 1,000 resources; Pacemaker beside it [--rounds N] [--seconds N] [--changes N] [--resources N] [--alone]",
     run: async (options) => (await import("./cib.ts")).benchCib(options),
+  },
+  commands: {
+    summary:
+      "elapsed and CPU time of status, crm_mon and completion; Pacemaker's crm_mon and pcs status beside them [--rounds N] [--resources N] [--alone]",
+    run: async (options) => (await import("./commands.ts")).benchCommands(options),
   },
   corosync: {
     summary:
@@ -46,22 +56,23 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "reading a power and rebooting through fence devices, with simulated devices; Debian's fence agents beside it [--rounds N]",
     run: async (options) => (await import("./fence.ts")).benchFence(options),
   },
+  footprint: {
+    summary:
+      "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--alone]",
+    run: async (options) => (await import("./footprint.ts")).benchFootprint(options),
+  },
   live: {
     summary:
-      "many resources on three nodes start, fail over and stop; Pacemaker beside it [--resources N,N] [--limit SECONDS] [--detection MS] [--alone]",
+      "many resources on three nodes start, fail over and stop; Pacemaker beside it [--resources N,N] [--limit SECONDS] [--detection MS] [--runs N] [--no-stop] [--alone]",
     run: async (options) => (await import("./live.ts")).benchLive(options),
-  },
-  memory: {
-    summary: "memory of one idle node of three (PSS, as the kernel shares out what processes have in common)",
-    run: async () => (await import("./memory.ts")).benchMemory(),
   },
   monitors: {
     summary:
-      "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--resources N] [--seconds N] [--gathered]",
+      "CPU time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--resources N] [--seconds N] [--gathered]",
     run: async (options) => (await import("./monitors.ts")).benchMonitors(options),
   },
   nodes: {
-    summary: "views, changes and bytes on the wire by the number of nodes [--nodes N,N]",
+    summary: "views, changes and bytes on the wire by the number of nodes [--nodes N,N] [--seconds N]",
     run: async (options) => (await import("./nodes.ts")).benchNodes(options),
   },
   overload: {
@@ -81,17 +92,28 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   sandbox: {
     summary:
-      "plugins in processes of their own: start, memory, round trip, processor time of a monitor, in Deno, in Node and inside [--seconds N]",
+      "plugins in processes of their own: start, memory, round trip, CPU time of a monitor, in Deno, in Node and inside [--seconds N]",
     run: async (options) => (await import("./sandbox.ts")).benchSandbox(options),
   },
   scheduler: {
-    summary: "processor time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N]",
+    summary:
+      "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--no-growth]",
     run: async (options) => (await import("./scheduler.ts")).benchScheduler(options),
+  },
+  takeover: {
+    summary:
+      "the gap in a client's requests to a virtual IP with nginx after a power cut; Pacemaker and keepalived beside it (Debian: keepalived) [--runs N] [--detection MS] [--alone]",
+    run: async (options) => (await import("./takeover.ts")).benchTakeover(options),
+  },
+  web: {
+    summary:
+      "the console with 1,000 resources: size, first view, a change on screen, failover with ten consoles [--resources N] [--pairs N] [--consoles N] [--detection MS]",
+    run: async (options) => (await import("./web.ts")).benchWeb(options),
   },
 };
 
 /** These measure only the built program. The others measure code that they import. */
-const PAIRED = ["cib", "detection", "failover", "live", "memory", "monitors", "overload", "power-cut"];
+const PAIRED = ["cib", "detection", "failover", "footprint", "live", "monitors", "overload", "power-cut"];
 
 const [name = "", ...options] = process.argv.slice(2);
 const chosen = BENCHMARKS[name];

@@ -16,10 +16,10 @@ import { configuration, type ProcessCluster } from "../process/process-cluster.t
 import { MembershipNet } from "../sim/membership-net.ts";
 import { Cluster, property } from "../unit/kernel/cluster.ts";
 import { changesPerSecond, WRITERS } from "./cib.ts";
-import { numbersOption } from "./options.ts";
+import { numberOption, numbersOption } from "./options.ts";
 import { type Member, raisePriority, withCluster } from "./with-field.ts";
 
-const SECONDS = 5;
+const DEFAULT_SECONDS = 5;
 const SIMULATED_CHANGES = 1_000;
 const TIMES = { detectionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
 /** Sixteen nodes on two cores can wait more than a second for the CPU. */
@@ -37,17 +37,21 @@ function sentBytes(members: readonly Member[]): number {
     .reduce((sum, line) => sum + Number(line.trim().split(/[:\s]+/)[9]), 0);
 }
 
-async function measure(cluster: ProcessCluster, members: readonly [Member, ...Member[]]): Promise<string> {
+async function measure(
+  cluster: ProcessCluster,
+  members: readonly [Member, ...Member[]],
+  phaseSeconds: number,
+): Promise<string> {
   const [{ client }] = members;
   const text = configuration(cluster, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
   await change(client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
   const clients = members.map((member) => member.client);
-  await changesPerSecond(clients, SECONDS);
+  await changesPerSecond(clients, phaseSeconds);
   const [beganMs, began] = [performance.now(), sentBytes(members)];
-  const rate = await changesPerSecond(clients, SECONDS);
+  const rate = await changesPerSecond(clients, phaseSeconds);
   const [seconds, between] = [(performance.now() - beganMs) / 1_000, sentBytes(members)];
-  await wait(SECONDS * 1_000);
-  const idle = (sentBytes(members) - between) / SECONDS;
+  await wait(phaseSeconds * 1_000);
+  const idle = (sentBytes(members) - between) / phaseSeconds;
   const each = ((between - began) / seconds - idle) / rate;
   const viewMs = await new Promise<number>((resolve, reject) => {
     let silentMs = Number.NaN;
@@ -117,9 +121,10 @@ export async function benchNodes(options: readonly string[]): Promise<void> {
     process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}; ${simulateChanges(nodes)}\n`);
   const lacking = networksMissing();
   if (lacking !== undefined) throw new Error(lacking);
+  const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   raisePriority();
   for (const nodes of numbersOption(options, "nodes", [3, 8, 16]))
     process.stdout.write(
-      `${nodes} nodes: ${await withCluster({ nodes, networks: true, config: LONG_TIMEOUTS }, measure)}\n`,
+      `${nodes} nodes: ${await withCluster({ nodes, networks: true, config: LONG_TIMEOUTS }, (cluster, members) => measure(cluster, members, seconds))}\n`,
     );
 }

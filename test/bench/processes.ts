@@ -1,11 +1,24 @@
 // Reads the CPU time and memory of processes from /proc.
 
 import { readdirSync, readFileSync } from "node:fs";
+import { systemCode } from "../../runtime/os/errors.ts";
+
+/** The result of `read`, or undefined if its process or thread has ended. */
+export function unlessEnded<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (["ENOENT", "ESRCH"].includes(systemCode(error))) return undefined;
+    throw error;
+  }
+}
 
 /** A process and its descendants. The plugin is a child of bubblewrap. */
 export function processTree(pid: number): number[] {
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8")
-    .split(" ")
+  const children = (unlessEnded(() => readdirSync(`/proc/${pid}/task`)) ?? [])
+    .flatMap(
+      (thread) => unlessEnded(() => readFileSync(`/proc/${pid}/task/${thread}/children`, "utf8"))?.split(" ") ?? [],
+    )
     .filter((child) => child !== "");
   return [pid, ...children.flatMap((child) => processTree(Number(child)))];
 }

@@ -137,7 +137,7 @@ async function measure(variant: Variant, seconds: number): Promise<void> {
   const burst = `${((cpuTimeMs(variant.pid) - ran) / BURST).toFixed(3)} ms of the plugin's and ${((ownMs() - own) / BURST).toFixed(3)} ms of the host's processor each`;
   line(`${CONCURRENCY} side by side`, `${Math.round((BURST / tookMs) * 1_000)} monitors/s, ${burst}`);
   line("memory of the process", memoryOf(variant.pid));
-  await measurePace(variant, seconds);
+  if (seconds > 0) await measurePace(variant, seconds);
 }
 
 async function measurePace(variant: Variant, seconds: number): Promise<void> {

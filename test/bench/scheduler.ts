@@ -1,19 +1,19 @@
-// Benchmarks the scheduler against crm_simulate in the same run. The result is the CPU time of one pass: a process with six passes minus a process with two,
-// divided by four. That excludes startup and parsing, but includes JIT compilation and garbage collection. The programs alternate, so that machine load affects
+// Benchmarks the scheduler against crm_simulate in the same run. The result is the CPU time of one pass: a process with more passes minus a process with
+// fewer, divided by the difference. That excludes startup and parsing, but includes JIT compilation and garbage collection. The programs alternate, so that machine load affects
 // both.
 
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { PROGRAM } from "../process/process-cluster.ts";
+import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { scaleCib } from "./scale-cib.ts";
 
-const FEW = 2;
-const MANY = 6;
 const DEFAULT_ROUNDS = 3;
 const SHARED = join(dirname(fileURLToPath(import.meta.url)), "../../../shared");
 const CASES = join(SHARED, "data/scheduler/cts");
@@ -23,14 +23,21 @@ const MAKER = join(SHARED, "lab/make-scale-cib");
 /** Limits for one pass, as ratios to a baseline. */
 const LIMITS = { cases: 0.5, failedNode: 0.02, moreResources: 4, moreNodes: 2.5 };
 
-type Program = readonly string[];
-const OURS: Program = [process.execPath, PROGRAM, "simulate"];
-const THEIRS: Program = ["crm_simulate"];
+interface Program {
+  readonly command: readonly string[];
+  /** The passes of the two processes. */
+  readonly few: number;
+  readonly many: number;
+}
+
+const OURS: Program = { command: [process.execPath, PROGRAM, "simulate"], few: 2, many: 6 };
+/** It compiles nothing at run time, so all its passes take equally long: seconds each. */
+const THEIRS: Program = { command: ["crm_simulate"], few: 1, many: 2 };
 
 /** CPU time of a whole process. */
 function cpuTimeMs(program: Program, path: string, passes: number): number {
   const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null 2>&1';
-  const command = [...program, "--profile", path, "--repeat", String(passes)];
+  const command = [...program.command, "--profile", path, "--repeat", String(passes)];
   const { status, stderr } = spawnSync("bash", ["-c", script, "bash", ...command], { encoding: "utf8" });
   if (status !== 0) {
     throw new Error(
@@ -42,21 +49,30 @@ function cpuTimeMs(program: Program, path: string, passes: number): number {
 }
 
 function passMs(program: Program, path: string): number {
-  const few = cpuTimeMs(program, path, FEW);
-  const ms = (cpuTimeMs(program, path, MANY) - few) / (MANY - FEW);
+  const { command, few, many } = program;
+  const fewMs = cpuTimeMs(program, path, few);
+  const ms = (cpuTimeMs(program, path, many) - fewMs) / (many - few);
   if (ms > 0) return ms;
   throw new Error(
-    `${program.join(" ")} took no longer for ${MANY} passes than for ${FEW} (${path}), so the machine is too busy to measure. Measure again later.`,
+    `${command.join(" ")} took no longer for ${many} passes than for ${few} (${path}), so the machine is too busy to measure. Measure again later.`,
   );
 }
 
-/** Prints the median ratio of back-to-back measurements. */
-function compare(title: string, rounds: number, limit: number, one: () => number, other: () => number): void {
+/** Prints the median ratio of back-to-back measurements, and returns the median of each side. */
+function compare(
+  title: string,
+  rounds: number,
+  limit: number,
+  one: () => number,
+  other: () => number,
+): [number, number] {
   const pairs = Array.from({ length: rounds }, () => ({ left: one(), right: other() }));
   const ratios = pairs.map(({ left, right }) => left / right);
   const spread = `${Math.min(...ratios).toFixed(3)} to ${Math.max(...ratios).toFixed(3)}`;
-  const times = `${median(pairs.map(({ left }) => left)).toFixed(0)} ms to ${median(pairs.map(({ right }) => right)).toFixed(0)} ms`;
+  const [leftMs, rightMs] = [median(pairs.map(({ left }) => left)), median(pairs.map(({ right }) => right))];
+  const times = `${leftMs.toFixed(0)} ms to ${rightMs.toFixed(0)} ms`;
   process.stdout.write(`${title}: ${median(ratios).toFixed(3)} (limit ${limit}; ${spread}; a pass ${times})\n`);
+  return [leftMs, rightMs];
 }
 
 /** A cluster of that size in which everything runs and one node has just failed. */
@@ -69,45 +85,46 @@ function largeCib(nodes: number, resources: number): string {
 }
 
 /** Copies the cases that crm_simulate accepts too. */
-function acceptedCases(directory: string): number {
+async function acceptedCases(directory: string): Promise<number> {
   mkdirSync(directory);
-  let count = 0;
-  for (const name of readdirSync(CASES)) {
-    if (!name.endsWith(".xml")) continue;
-    const { status } = spawnSync("crm_simulate", ["--run", "--quiet", "--xml-file", join(CASES, name)]);
-    if (status !== 0) continue;
-    copyFileSync(join(CASES, name), join(directory, name));
-    count += 1;
-  }
-  return count;
+  const names = readdirSync(CASES).filter((name) => name.endsWith(".xml"));
+  const check = async (): Promise<void> => {
+    for (let name = names.pop(); name !== undefined; name = names.pop()) {
+      const child = spawn("crm_simulate", ["--run", "--quiet", "--xml-file", join(CASES, name)], { stdio: "ignore" });
+      const [status] = await once(child, "exit");
+      if (status === 0) copyFileSync(join(CASES, name), join(directory, name));
+    }
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, check));
+  return readdirSync(directory).length;
 }
 
-function compareWithTheirs(directory: string, failedNode: string, rounds: number): void {
+async function compareWithTheirs(directory: string, failedNode: string, rounds: number): Promise<void> {
   if (spawnSync("crm_simulate", ["--version"]).status !== 0) {
     process.stdout.write("crm_simulate is not installed, so there is nothing to compare with.\n");
     return;
   }
-  const title = "16 nodes, 1000 resources, one failed: systole to crm_simulate";
-  const ours = () => passMs(OURS, failedNode);
-  compare(title, rounds, LIMITS.failedNode, ours, () => passMs(THEIRS, failedNode));
+  const against = (name: string, path: string, limit: number): void => {
+    const [ours, theirs] = compare(
+      `${name}: systole to crm_simulate`,
+      rounds,
+      limit,
+      () => passMs(OURS, path),
+      () => passMs(THEIRS, path),
+    );
+    reportComparison({ name, peer: "Pacemaker", ours, theirs, unit: "ms" });
+  };
+  against("Plan for 16 nodes, 1,000 resources", failedNode, LIMITS.failedNode);
   if (!existsSync(CASES)) {
     process.stdout.write(`The reference cases are not there (${CASES}), so there are none to compare on.\n`);
     return;
   }
   const cases = join(directory, "cases");
-  const count = acceptedCases(cases);
-  const both = `${count} reference cases that both accept: systole to crm_simulate`;
-  compare(
-    both,
-    rounds,
-    LIMITS.cases,
-    () => passMs(OURS, cases),
-    () => passMs(THEIRS, cases),
-  );
+  against(`Plans for ${await acceptedCases(cases)} reference cases`, cases, LIMITS.cases);
 }
 
 /** Prints each ratio with its limit. */
-export function benchScheduler(options: readonly string[]): void {
+export async function benchScheduler(options: readonly string[]): Promise<void> {
   const rounds = numberOption(options, "runs", DEFAULT_ROUNDS);
   const directory = mkdtempSync(join(tmpdir(), "systole-bench-"));
   try {
@@ -121,12 +138,13 @@ export function benchScheduler(options: readonly string[]): void {
     const maker = existsSync(MAKER) ? "the reference maker's" : "this bench's own";
     process.stdout.write(`Large clusters: ${maker}; ${rounds} rounds, each the median of its pairs.\n`);
     const usual = scale(16, 1000);
+    await compareWithTheirs(directory, usual, rounds);
+    if (options.includes("--no-growth")) return;
     const resources = scale(16, 3000);
     const nodes = scale(32, 1000);
     const base = () => passMs(OURS, usual);
     compare("three times the resources", rounds, LIMITS.moreResources, () => passMs(OURS, resources), base);
     compare("twice the nodes", rounds, LIMITS.moreNodes, () => passMs(OURS, nodes), base);
-    compareWithTheirs(directory, usual, rounds);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

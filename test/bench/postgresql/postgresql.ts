@@ -10,6 +10,7 @@ import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
 import { Session } from "../../soak/databases/session.ts";
 import { Writer } from "../../soak/databases/writer.ts";
+import { reportComparison } from "../comparison.ts";
 import { median } from "../figures.ts";
 import { numberOption } from "../options.ts";
 import type { Contender } from "./contender.ts";
@@ -37,10 +38,18 @@ export async function benchPostgresql(options: readonly string[]): Promise<void>
   console.log(`Synchronous replication. The client reconnects after ${timeoutMs} ms without an answer.`);
   const contenders = [{ name: "Systole (defaults)", start: startSystole }];
   if (!isAlone) contenders.push({ name: `Patroni ${JSON.stringify(PATRONI_TIMES)}`, start: startPatroni });
+  const results: Gaps[] = [];
   for (const { name, start } of contenders) {
     const gaps = await withScope(async (scope) => measure(scope, await start(scope), runs, timeoutMs));
     const figures = `crash ${spread(gaps.crash)}, switchover ${spread(gaps.switchover)}`;
     console.log(`${name}: ${figures}, ${gaps.lost} acknowledged writes lost`);
+    results.push(gaps);
+  }
+  const [ours, theirs] = results;
+  if (ours === undefined || theirs === undefined) return;
+  for (const event of ["crash", "switchover"] as const) {
+    const name = `PostgreSQL: gap in writes at a ${event}`;
+    reportComparison({ name, peer: "Patroni", ours: median(ours[event]), theirs: median(theirs[event]), unit: "ms" });
   }
 }
 

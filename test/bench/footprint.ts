@@ -1,0 +1,149 @@
+// Benchmarks the footprint of idle nodes: memory, CPU time and wake-ups of three nodes that run a small web site, under Systole and under Pacemaker with
+// Corosync. Both clusters run at the same time, so that other load affects them equally.
+
+import { execFileSync } from "node:child_process";
+import { delimiter, join, resolve } from "node:path";
+import { setTimeout as wait } from "node:timers/promises";
+import { corosyncMissing } from "../interop/corosync-lab.ts";
+import { missing } from "../interop/fence-harness.ts";
+import { type Manager, NODES } from "../interop/lab/lab.ts";
+import { withScope } from "../scope.ts";
+import { reportComparison } from "./comparison.ts";
+import { ACTIVE_NODE, machineName, Site } from "./footprint-site.ts";
+import { measureNodes, type NodeUsage, type Usage } from "./footprint-usage.ts";
+import { numberOption, numbersOption, textOption } from "./options.ts";
+
+/** Long enough for the garbage from the start to be collected, and for the announcements of the address to end. */
+const SETTLE_SECONDS = 60;
+/** The nodes whose totals `bench -- all` collects. */
+const ROLES: Readonly<Record<string, string>> = { [ACTIVE_NODE]: "active node", n2: "standby node" };
+const NAME_WIDTH = 40;
+const COLUMN_WIDTH = 12;
+
+const COLUMNS: readonly (readonly [keyof Usage, string])[] = [
+  ["residentMiB", "memory MiB"],
+  ["proportionalMiB", "PSS MiB"],
+  ["privateMiB", "private MiB"],
+  ["cpuMsPerSecond", "CPU ms/s"],
+  ["wakeUpsPerSecond", "wake-ups/s"],
+];
+
+const LEGEND = `memory:   resident pages of the node's processes, each counted once: their PSS on a machine of their own
+PSS:      as the kernel reports it here, where the nodes share the pages of their programs
+private:  pages that only one process maps
+wake-ups: context switches of all threads
+guest:    the sandbox of one plugin
+Not counted: nginx, the simulated BMC, the kernel, and the memory of short-lived processes.`;
+
+function print(name: string, cells: readonly string[]): void {
+  const line = `${name.padEnd(NAME_WIDTH)}${cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join("")}`;
+  process.stdout.write(`${line.trimEnd()}\n`);
+}
+
+function printHeading(name: string): void {
+  process.stdout.write("\n");
+  print(
+    name,
+    COLUMNS.map(([, title]) => title),
+  );
+}
+
+function printUsage(name: string, usage: Usage): void {
+  print(
+    name,
+    COLUMNS.map(([key]) => usage[key]?.toFixed(1) ?? ""),
+  );
+}
+
+function printBreakdown(title: string, { processes, ended, total }: NodeUsage): void {
+  printHeading(title);
+  for (const { name, usage, threads } of processes) {
+    printUsage(`  ${name}`, usage);
+    if (threads.length > 1) for (const thread of threads) printUsage(`    ${thread.name}`, thread.usage);
+  }
+  printUsage("  short-lived processes and threads", ended);
+  printUsage("  total", total);
+}
+
+function printComparison(node: string, ours: Usage, theirs: Usage): void {
+  printHeading(`${node} (${node === ACTIVE_NODE ? "runs the site" : "runs nothing"})`);
+  printUsage("  systole", ours);
+  printUsage("  pacemaker", theirs);
+  print(
+    "  ratio (the aim is below 1)",
+    COLUMNS.map(([key]) => ((ours[key] ?? 0) / (theirs[key] ?? 0)).toFixed(2)),
+  );
+}
+
+function reportTotals(role: string, ours: Usage, theirs: Usage): void {
+  const report = (what: string, key: keyof Usage, unit: string): void =>
+    reportComparison({
+      name: `${what}, ${role}`,
+      peer: "Pacemaker",
+      ours: ours[key] ?? 0,
+      theirs: theirs[key] ?? 0,
+      unit,
+    });
+  report("Memory", "residentMiB", "MiB");
+  report("Idle CPU time", "cpuMsPerSecond", "ms/s");
+  report("Wake-ups", "wakeUpsPerSecond", "per s");
+}
+
+/** The reason why the benchmark cannot run, or false. */
+function footprintMissing(managers: readonly Manager[]): string | false {
+  const theirs = { pacemakerd: "pacemaker", "/usr/sbin/fence_ipmilan": "fence-agents", ipmitool: "ipmitool" };
+  return (
+    corosyncMissing() ||
+    missing({
+      nginx: "nginx-light",
+      arping: "iputils-arping",
+      curl: "curl",
+      ipmi_sim: "openipmi",
+      perf: "linux-perf",
+    }) ||
+    (managers.includes("pacemaker") && missing(theirs))
+  );
+}
+
+/** Prints each node by process and thread, and then the totals of both managers side by side. */
+export async function benchFootprint(options: readonly string[]): Promise<void> {
+  const managers: readonly Manager[] = options.includes("--alone") ? ["systole"] : ["systole", "pacemaker"];
+  const lacking = footprintMissing(managers);
+  if (lacking) throw new Error(`This benchmark cannot run: ${lacking}.`);
+  const [detectionMs] = numbersOption(options, "detection", []);
+  const settleMs = numberOption(options, "settle", SETTLE_SECONDS) * 1_000;
+  const seconds = numberOption(options, "minutes", 1) * 60;
+  // The lab installs the first `node` on the PATH.
+  const nodeDirectory = textOption(options, "node");
+  if (nodeDirectory !== undefined) process.env["PATH"] = `${resolve(nodeDirectory)}${delimiter}${process.env["PATH"]}`;
+  const version = execFileSync(join(nodeDirectory ?? "", "node"), ["--version"], { encoding: "utf8" }).trim();
+  const detection = detectionMs === undefined ? "default detection times" : `detection time ${detectionMs} ms`;
+  process.stdout.write(`Node.js ${version}, ${detection}, ${seconds} s measured\n${LEGEND}\n`);
+
+  const usages = await withScope(async (scope) => {
+    const sites: Site[] = [];
+    for (const manager of managers) sites.push(await Site.start(scope, manager, detectionMs));
+    for (const site of sites) await site.served();
+    await wait(settleMs);
+    const measured = await measureNodes(
+      sites.flatMap((site) => site.machines()),
+      seconds,
+    );
+    for (const site of sites) {
+      const coordinator = await site.verify();
+      for (const node of NODES) {
+        const name = machineName(site.manager, node);
+        const usage = measured.get(name);
+        if (usage !== undefined) printBreakdown(node === coordinator ? `${name} (coordinator)` : name, usage);
+      }
+    }
+    return measured;
+  });
+  for (const node of NODES) {
+    const [ours, theirs] = managers.map((manager) => usages.get(machineName(manager, node))?.total);
+    if (ours === undefined || theirs === undefined) continue;
+    printComparison(node, ours, theirs);
+    const role = ROLES[node];
+    if (role !== undefined) reportTotals(role, ours, theirs);
+  }
+}

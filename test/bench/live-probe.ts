@@ -1,0 +1,53 @@
+// Measures how long the main threads of nodes are away, by asking each a small question every few milliseconds. It runs in a thread of its own, so that the
+// benchmark's other work does not count.
+
+import { once } from "node:events";
+import { setTimeout as wait } from "node:timers/promises";
+import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
+import { threadMs } from "./processes.ts";
+import { raisePriority } from "./with-field.ts";
+
+const ASK_EVERY_MS = 20;
+const TIMEOUT_MS = 60_000;
+
+export interface LongestWait {
+  readonly waitMs: number;
+  /** CPU time of the main thread before a response. Three nodes share the cores here, so the rest of a wait is mostly the other nodes' work. */
+  readonly busyMs: number;
+}
+
+/** Resolves when the measurement has begun, with the function that ends it. */
+export async function probeMainThreads(sockets: readonly string[]): Promise<() => Promise<readonly LongestWait[]>> {
+  const entry = `import("tsx/esm/api").then(({ tsImport }) => tsImport(${JSON.stringify(import.meta.url)}, ${JSON.stringify(import.meta.url)}))`;
+  const worker = new Worker(entry, { eval: true, workerData: sockets });
+  await once(worker, "message");
+  return async () => {
+    worker.postMessage("end");
+    const [waits] = await once(worker, "message");
+    await worker.terminate();
+    return waits;
+  };
+}
+
+async function longestWait(client: Connection, over: AbortSignal): Promise<LongestWait> {
+  const { pid } = client.hello;
+  const longest = { waitMs: 0, busyMs: 0 };
+  while (!over.aborted) {
+    const [askedMs, beforeMs] = [performance.now(), threadMs(pid, pid)];
+    await client.call("member-list", {});
+    longest.waitMs = Math.max(longest.waitMs, performance.now() - askedMs);
+    longest.busyMs = Math.max(longest.busyMs, threadMs(pid, pid) - beforeMs);
+    await wait(ASK_EVERY_MS);
+  }
+  return longest;
+}
+
+if (!isMainThread) {
+  raisePriority();
+  const sockets: readonly string[] = workerData;
+  const clients = await Promise.all(sockets.map((socket) => connectApi(socket, { timeoutMs: TIMEOUT_MS })));
+  const over = new AbortController();
+  parentPort?.once("message", () => over.abort()).postMessage("begun");
+  parentPort?.postMessage(await Promise.all(clients.map((client) => longestWait(client, over.signal))));
+}

@@ -1,0 +1,67 @@
+// The table and the chart of `npm run bench -- all`, and its time budget.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SaxesParser } from "saxes";
+import { ratioChart, ratioTable } from "../../bench/all/ratios.ts";
+import { BUDGET_SECONDS, STEPS } from "../../bench/all/steps.ts";
+import type { Comparison } from "../../bench/comparison.ts";
+
+const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}): Comparison => ({
+  name: "Start",
+  peer: "Other",
+  unit: "ms",
+  ours,
+  theirs,
+  ...more,
+});
+
+/** Throws if the chart is not well-formed. */
+function read(chart: string) {
+  const bars: { kind: string; left: number; right: number }[] = [];
+  const texts: string[] = [];
+  const parser = new SaxesParser();
+  parser.on("opentag", ({ name, attributes: { class: kind = "", x, width } }) => {
+    if (name === "rect" && kind !== "back") bars.push({ kind, left: Number(x), right: Number(x) + Number(width) });
+  });
+  parser.on("text", (text) => void texts.push(text));
+  parser.write(chart).close();
+  return { bars, texts };
+}
+
+test("the table has both figures, and says which is better by how much", () => {
+  const unfinished = compared(12, 60, { isPeerUnfinished: true });
+  const table = ratioTable([compared(1326.4, 13_859), compared(0.1734, 0.1), compared(100, 103), unfinished]);
+  assert.deepEqual(table.trimEnd().split("\n").slice(2), [
+    "| Start | 1,326 ms | Other | 13,859 ms | 10× better |",
+    "| Start | 0.173 ms | Other | 0.1 ms | 1.7× worse |",
+    "| Start | 100 ms | Other | 103 ms | equal |",
+    "| Start | 12 ms | Other | over 60 ms | over 5.0× better |",
+  ]);
+});
+
+test("a peer that did not finish is never called better", () => {
+  assert.match(ratioTable([compared(90, 60, { isPeerUnfinished: true })]), /\| unknown \|/);
+});
+
+test("bars are logarithmic, and a loss is as long as a win of the same factor", () => {
+  const [win, loss, great] = read(ratioChart([compared(1, 10), compared(10, 1), compared(1, 1_000)])).bars;
+  assert.ok(win && loss && great);
+  assert.deepEqual([win.kind, loss.kind, great.kind], ["better", "worse", "better"]);
+  assert.deepEqual([loss.right, great.left], [win.left, win.left]);
+  const length = win.right - win.left;
+  assert.ok(length > 20, `${length} pixels`);
+  assert.deepEqual([loss.right - loss.left, great.right - great.left], [length, 3 * length]);
+});
+
+test("the chart says in words what its bars show, and names stay text", () => {
+  const { texts } = read(ratioChart([compared(3, 2, { name: "<b> & co" })]));
+  assert.ok(texts.includes("<b> & co, compared with Other: 1.5× worse."));
+  assert.ok(texts.includes("<b> & co") && texts.includes("1.5× worse"));
+  assert.deepEqual(read(ratioChart([])).bars, []);
+});
+
+test("the benchmarks that compare fit the budget, after all that come before them", () => {
+  const needed = STEPS.slice(0, STEPS.findLastIndex(({ compares }) => compares) + 1);
+  assert.ok(needed.reduce((sum, { expectedSeconds }) => sum + expectedSeconds, 0) <= BUDGET_SECONDS);
+});
