@@ -9,8 +9,8 @@ import { build, type Metafile, type Plugin } from "esbuild";
 /** Replaces import.meta, which would refer to the bundle. */
 const META = { url: "__ownUrl", dirname: "__ownFolder", filename: "__ownFile" } as const;
 
-/** Not bundled: the kits locate a plugin's file from its code, and tests of whole clusters spend their time elsewhere. */
-const WHOLE = /\/test\/((conformance|interop|sim)\/|process\/[^/]+$)/;
+/** Not bundled: the kits locate a plugin's file from its code. */
+const WHOLE = /\/test\/conformance\//;
 
 /** An import whose target is known only at run time, and may be TypeScript. */
 const LATE_IMPORT = /\bimport\((?!["'`)])/;

@@ -15,8 +15,8 @@ import { SUITES, TEST_DIRECTORY, testFiles } from "./suites.ts";
 
 const ROOT = dirname(TEST_DIRECTORY);
 
-/** Concurrent files per core: many of them mostly wait for other processes or for timers. */
-const FILES_PER_CORE = 2;
+/** Concurrent files per core. Many files mostly wait; but at 2, their real-time nodes starve other tests into timeouts. */
+const FILES_PER_CORE = 1.5;
 
 /** A file that runs longer is stuck, even on a busy machine. */
 const FILE_TIMEOUT_MS = 1_500_000;
@@ -61,7 +61,7 @@ process.execArgv = ["--enable-source-maps"];
 /** The test file of a bundle, or of a location in a source. */
 const testFileOf = (path = ""): string => relative(ROOT, bundles.get(path) ?? path);
 
-const concurrency = FILES_PER_CORE * availableParallelism();
+const concurrency = Math.ceil(FILES_PER_CORE * availableParallelism());
 const stream = run({ files: [...bundles.keys()], concurrency, timeout: FILE_TIMEOUT_MS });
 stream.on("test:pass", (data) => {
   if (data.skip === LEFT_TO_FULL_RUN) {

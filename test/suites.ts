@@ -43,10 +43,10 @@ export const SUITES = {
   quick: { includes: isQuick, quick: true },
   /** `npm run test:all` */
   all: { includes: () => true, quick: false },
-  /** What `all` does beyond `quick`. */
-  rest: { includes: (file) => !isQuick(file) || dependsOnSize(file), quick: false },
+  /** The tests that `quick` leaves out. A property that has run there is not repeated with more runs. */
+  rest: { includes: (file) => !isQuick(file) || hasSlowTests(file), quick: false },
   golden: { includes: (file) => isIn(file, ["golden/", "docs/"]), quick: false },
-  /** CI repeats these on another day and in another time zone. */
+  /** CI repeats these on another day, in another time zone, and on the Node.js release that the package ships. */
   dated: { includes: (file) => isIn(file, DATED) && !isIn(file, TIMELESS), quick: true },
 } as const satisfies Record<string, Suite>;
 
@@ -59,16 +59,17 @@ export function testFiles(): string[] {
     .sort((a, b) => rank(a) - rank(b));
 }
 
-/** Whether a test file imports runs.ts, however indirectly, and so does more in a full run. */
-function dependsOnSize(file: string): boolean {
+/** Whether a test file, or a module that it imports, leaves tests out of a quick run. */
+function hasSlowTests(file: string): boolean {
   const modules = new Set([file]);
   for (const module of modules) {
     const text = readFileSync(join(TEST_DIRECTORY, module), "utf8");
+    if (module !== "runs.ts" && /\b(skipIfQuick|IS_QUICK)\b/.test(text)) return true;
     for (const [, specifier = ""] of text.matchAll(/^(?:import|export|\}).* from "(\.[^"]+\.ts)";$/gm)) {
       const imported = join(dirname(module), specifier);
       // Test files also hold plugin sources as strings, whose imports do not resolve.
       if (!imported.startsWith("..") && existsSync(join(TEST_DIRECTORY, imported))) modules.add(imported);
     }
   }
-  return modules.has("runs.ts");
+  return false;
 }

@@ -59,7 +59,7 @@ function read(path: string): Source {
 
 const sources = ["runtime", "sdk", "plugins", "templates"]
   .flatMap(filesBelow)
-  .filter((path) => /\.(ts|mjs)$/.test(path))
+  .filter((path) => /\.(tsx?|mjs)$/.test(path))
   .map(read);
 const tests = filesBelow("test")
   .filter((path) => path.endsWith(".ts"))
@@ -101,6 +101,7 @@ const LAYERS = [
   "api",
   "standalone",
   "main",
+  "web",
   "cli",
 ];
 
@@ -114,10 +115,13 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(LAYERS.map((name) => [name, layersUpTo(name)])),
   os: ["sdk", "kernel", "model", "os"],
   standalone: [...layersUpTo("node"), "standalone"],
+  web: [...layersUpTo("client"), "web"],
+  console: ["console"],
   sdk: ["sdk"],
   plugins: ["sdk", "plugins"],
   templates: ["sdk", "config", "testing", "templates"],
   packaging: ["packaging"],
+  launcher: ["launcher"],
   config: ["config"],
   sim: ["kernel", "model", "services", "sim"],
   testing: ["config", "sdk", "plugins", "kernel", "model", "services", "sim", "testing"],
@@ -147,7 +151,9 @@ test("imports go only to lower layers", () => {
       const allowed = ALLOWED[layer(source.path)];
       assert.ok(allowed, `${source.path}: a folder without a law`);
       const typesOfSdk = typeOnly && layer(to) === "sdk" && layer(source.path) !== "kernel";
-      if (!allowed.includes(layer(to)) && !typesOfSdk) wrong.push(`${source.path} imports ${to}`);
+      // The page runs in a browser and holds no cluster logic: it takes only types from the rest.
+      const typesForPage = typeOnly && layer(source.path) === "console";
+      if (!allowed.includes(layer(to)) && !typesOfSdk && !typesForPage) wrong.push(`${source.path} imports ${to}`);
     }
   }
   assert.deepEqual(wrong, []);
@@ -336,7 +342,6 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",
   "runtime/node/diagnostics/known-secrets.ts": "a secret is one in every set",
-  "runtime/plugin-host/catalogue/secret-names.ts": "a secret is one in every set",
   "runtime/plugin-host/catalogue/parameter-check.ts": "checks every value, in effect or not",
   "runtime/plugin-host/catalogue/use-check.ts": "checks every value, in effect or not",
   "runtime/node/diagnostics/managed-objects.ts": "every address and disk that another cluster may use counts",
@@ -454,8 +459,14 @@ test("every source file begins with a header comment", () => {
   );
 });
 
+test("no export is reassigned: the launcher copies the exports of each chunk", () => {
+  const wrong = sources.filter(({ text }) => /^export (let|var) /m.test(text)).map(({ path }) => path);
+  assert.deepEqual(wrong, []);
+});
+
 test("every export is used", () => {
-  const imported = new Set<string>();
+  // The launcher takes these from the built programs.
+  const imported = new Set(["runtime/cli/main.ts#finished", "runtime/pacemaker-tools/main.ts#finished"]);
   for (const source of [...sources, ...tests]) {
     const names = /(?:import|export)\s+(?:type\s+)?\{([^}]*)\}\s*from\s*["']([^"']+)["']/g;
     for (const [, list = "", specifier = ""] of source.text.matchAll(names)) {

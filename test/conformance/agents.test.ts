@@ -53,6 +53,21 @@ test("ip-address repeats its announcement only when a node has rejoined", async 
   assert.equal(await announcements(), 0);
 });
 
+test("ip-address spreads its announcements only if told to, and requests a monitor to repeat them", async () => {
+  for (const announceFor of [0, 3_000]) {
+    const world = createFakeWorld({ commands: fakeIp("eth0") });
+    const context = world.context({ address: "192.0.2.10/24", device: "eth0", source: false, announceFor });
+    const sleeps: number[] = [];
+    await ipAddress.spec.start({ ...context, sleep: async (ms) => void sleeps.push(ms) });
+    assert.equal(world.commands.filter((line) => line.startsWith("arping")).length, 3);
+    assert.deepEqual(
+      sleeps.filter((ms) => ms > 5),
+      announceFor === 0 ? [] : [1_000, 2_000],
+    );
+    assert.deepEqual(world.rechecks, [200]);
+  }
+});
+
 test("ip-address refuses an address that another node has reported as its own", async () => {
   const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {} } });
   const context = (address: string) => world.context({ address, device: "eth0", source: false, announceFor: 0 });

@@ -56,7 +56,7 @@ function commandsBelow(command: Command, above: string): Found[] {
     const name = `${above} ${member.name()}`;
     // The program loads this command lazily, and knows only its name until then.
     const whole = name === "systole simulate" ? simulateCommand(SILENT) : member;
-    const isFamily = whole.commands.length > 0 && whole.registeredArguments.length === 0;
+    const isFamily = whole.commands.length > 0 && whole.registeredArguments.length + whole.options.length === 0;
     return [...(isFamily ? [] : [{ name, command: whole }]), ...commandsBelow(whole, name)];
   });
 }
@@ -147,8 +147,8 @@ function aliases(): string {
 }
 
 /** The expected content of the page. */
-export function commandsPage(): string {
-  const found = commandsBelow(createProgram(SILENT), "systole");
+export async function commandsPage(): Promise<string> {
+  const found = commandsBelow(await createProgram(SILENT), "systole");
   const anchor = (name: string): string => name.replaceAll(" ", "-");
   const list = found.map(({ name, command }) => `| [${name}](#${anchor(name)}) | ${cell(command.description())} |`);
   const overview = ["## All commands", ["| command | what it does |", "|---|---|", ...list].join("\n")].join("\n\n");

@@ -7,8 +7,9 @@ import { test } from "node:test";
 import { commandsPage } from "./commands-page.ts";
 import { ROOT } from "./pages.ts";
 
-test("the page has every command, option and exit code of the program", () => {
+test("the page has every command, option and exit code of the program", async () => {
+  const page = await commandsPage();
   const file = join(ROOT, "docs/commands.md");
-  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, commandsPage());
-  assert.equal(readFileSync(file, "utf8"), commandsPage(), 'write it anew with "npm run golden -- --rewrite"');
+  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
+  assert.equal(readFileSync(file, "utf8"), page, 'write it anew with "npm run golden -- --rewrite"');
 });

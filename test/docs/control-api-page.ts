@@ -14,7 +14,8 @@ const MIB = 2 ** 20;
 /** Types that several methods use. They are printed once, at the end of the page. */
 const SHARED: Readonly<Record<string, unknown>> = {
   Version: API["cib-query"].result.properties.version,
-  Event: API.events.result.properties.events.items,
+  Event: API.subscribe.result.properties.events.items,
+  RecordedEvent: API.events.result.properties.events.items,
   QuorumState: API.status.result.properties.standing,
   Edit: API["cib-change"].params.properties.change.properties.edits.items,
   PastChange: API["cib-history"].result.properties.changes.items,

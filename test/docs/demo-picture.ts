@@ -44,7 +44,7 @@ async function record(): Promise<string[]> {
     const before = await screenWith("web runs on n2", (text) => text.includes("answers from n2") && isIdle(text));
     demo.stdin.write("2k");
     const after = await screenWith("web has failed over", (text) => /answers from n[13]/.test(text) && isIdle(text));
-    return [before, after];
+    return [before, after].map((text) => text.replace(/#token=\w+/, "#token=…"));
   } finally {
     demo.stdin.write("q");
     await once(demo, "close");

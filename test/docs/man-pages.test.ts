@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { manPages } from "../../runtime/cli/docs/manual.ts";
 import { skipIfQuick } from "../runs.ts";
 
-const pages = manPages();
+const pages = await manPages();
 
 test("there is a page for each top-level command, and for both kinds of settings", () => {
   for (const name of [

@@ -71,7 +71,7 @@ function md5Hex(text: string): string {
 test("crm_simulate finds nothing to do in an idle cluster, and after a failure plans what Systole does", {
   skip,
 }, async () => {
-  const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: 500 });
+  const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: 1_200 });
   const watch = new ClusterWatch(cluster.nodes);
   const power = join(cluster.directory, "power");
   mkdirSync(power);

@@ -9,7 +9,8 @@ import { type TestContext, test } from "node:test";
 import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
 import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
-import { ROOT } from "../docs/pages.ts";
+import { ROOT, readPage } from "../docs/pages.ts";
+import { eventually } from "../eventually.ts";
 import { networksMissing } from "../process/networks.ts";
 import {
   type ClusterNode,
@@ -38,7 +39,7 @@ const skip =
   networksMissing() ??
   dpkgMissing() ??
   layersMissing() ??
-  missing({ pcs: "pcs", cibadmin: "pacemaker-cli-utils" });
+  missing({ pcs: "pcs", cibadmin: "pacemaker-cli-utils", openssl: "openssl" });
 
 function build(directory: string, version: string): string {
   const args = [
@@ -77,6 +78,46 @@ function cluster(field: ProcessCluster, home: ClusterNode): string {
   return configuration(field, { fencing, resources: dummy("app"), constraints });
 }
 
+type Run = (program: string, ...args: string[]) => string;
+
+/** The test machine sees only linked units, lacks a device that PrivateDevices needs, and has the socket in a private directory. */
+function linkWebUnit(run: Run, node: ClusterNode): void {
+  run("ln", "-s", "/usr/lib/systemd/system/systole-web.service", "/run/systemd/system/");
+  run("ln", "-s", "pts/ptmx", "/dev/ptmx");
+  run("chmod", "a+x", node.directory);
+  configureWeb(run, "socket", `[Service]\nBindReadOnlyPaths=${node.directory}:/run/systole`);
+}
+
+function configureWeb(run: Run, name: string, text: string): void {
+  const directory = "/run/systemd/system/systole-web.service.d";
+  run("sh", "-c", `mkdir -p ${directory} && printf '%s\\n' "$0" >${directory}/${name}.conf`, text);
+  run("systemctl", "daemon-reload");
+}
+
+/** Waits until the console shows the node's state to the holder of the token. */
+async function webShowsNode(run: Run, url: string, token: string): Promise<void> {
+  const script = `const [, url, token] = process.argv;
+    const post = (path, body, cookie = "") =>
+      fetch(url + path, { method: "POST", headers: { "content-type": "application/json", cookie }, body: JSON.stringify(body) });
+    post("/api/login", { token })
+      .then(({ headers }) => post("/api/query/recentEvents", {}, headers.get("set-cookie").split(";")[0]))
+      .then(({ status }) => console.log(status), console.log);`;
+  const trust = url.startsWith("https:") ? ["NODE_EXTRA_CA_CERTS=/etc/systole/console.crt"] : [];
+  const status = () => run("env", ...trust, "/usr/lib/systole/release/bin/node", "-e", script, url, token);
+  await eventually(() => status() === "200", `the console at ${url} answers a query`, { state: status });
+}
+
+/** Follows docs/web-access.md. */
+function enableWebTls(run: Run): void {
+  const subject = "-subj /CN=console -addext subjectAltName=IP:127.0.0.1";
+  const files = "-keyout /etc/systole/console.key -out /etc/systole/console.crt";
+  run("sh", "-c", `openssl req -x509 -newkey ed25519 -nodes ${subject} ${files} 2>/dev/null`);
+  // LoadCredential needs shared mounts, which systemd sets up itself only outside a container.
+  run("mount", "--make-shared", "/run");
+  const dropIn = readPage("docs/web-access.md").blocks.find(({ language }) => language === "ini");
+  configureWeb(run, "tls", dropIn?.text ?? "");
+}
+
 test("the package installs, upgrades while a service runs, and is removed", { skip }, async (t) => {
   const { field, one, two, three, run } = await begin(t);
   const install = (version: string) => run("dpkg", "--force-unsafe-io", "--install", build(field.directory, version));
@@ -104,9 +145,20 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   assert.equal(service.length, 1);
   assert.match((await field.client(one).call("status", {})).plugins.held, /Deno/);
 
+  linkWebUnit(run, one);
+  run("systemctl", "start", "systole-web");
+  const { token } = JSON.parse(run("systole", "web", "token", "create", "alice", "--role", "administrator", "--json"));
+  await webShowsNode(run, "http://127.0.0.1:7900", token);
+  const webPid = run("systemctl", "show", "--value", "--property=MainPID", "systole-web");
+  assert.equal(run("stat", "--format=%U", `/proc/${webPid}`), "systole-web");
+  // Only a restart makes this take effect.
+  enableWebTls(run);
+
   const before = { node: show("MainPID"), program: program() };
   assert.match(install("0.1.1"), /systole stop --keep-services && systemctl start systole/);
   assert.deepEqual({ node: show("MainPID"), program: program() }, before, "the node runs on with its files");
+  await webShowsNode(run, "https://127.0.0.1:7900", token);
+  run("rm", "/etc/systole/console.crt", "/etc/systole/console.key");
   run("dpkg", "--force-unsafe-io", "--install", toolsOf(field.directory, "0.1.1"));
   run(
     "sh",
@@ -124,6 +176,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   run("dpkg", "--purge", "systole-pacemaker-tools");
 
   run("dpkg", "--remove", "systole");
+  assert.equal(run("systemctl", "show", "--value", "--property=MainPID", "systole-web"), "0");
   await field.together(two, three);
   await field.runs(two, "app", (on) => on !== "n1");
   assert.deepEqual(
@@ -132,7 +185,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   );
   assert.match(run("dpkg", "--purge", "systole"), /Your files in \/etc\/systole stay/);
   const left =
-    "ls -d /usr/lib/systole /usr/bin/systole /var/log/systole /etc/logrotate.d/systole /etc/systole/* 2>/dev/null || true";
+    "ls -d /usr/lib/systole /usr/bin/systole /var/lib/systole-web /var/log/systole /etc/logrotate.d/systole /etc/systole/* 2>/dev/null || true";
   assert.equal(run("sh", "-c", left), "/etc/systole/node.json");
 });
 

@@ -41,7 +41,7 @@ async function serveHttps(device: HttpDevice, port: number, tls: ServerOptions):
   await once(server.listen(port, ADDRESS).unref(), "listening");
 }
 
-inPrivateNetwork("fence devices by host name", { file: import.meta.url, hosts }, () => {
+inPrivateNetwork("fence devices by host name", { hosts }, () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-names-"));
   const ignore = () => undefined;
   const host = createPluginHost({

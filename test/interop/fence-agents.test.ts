@@ -25,7 +25,7 @@ async function codes(type: string, parameters: Readonly<Record<string, string>>)
   return (await checkUse(parseXml(xml), async () => "no plugin", undefined, lookup)).map(({ code }) => code);
 }
 
-inPrivateNetwork("all installed fence agents have their metadata", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("all installed fence agents have their metadata", { skip }, () => {
   for (const type of readdirSync(DIRECTORY).filter((name) => name.startsWith("fence_"))) {
     test(type, async () => {
       const [described] = await describeFenceAgent(type, lookup);

@@ -2,9 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -22,21 +20,6 @@ export function missing(programs: Readonly<Record<string, string>>): string | fa
       return `missing: the program ${program} (Debian: ${debianPackage})`;
   }
   return false;
-}
-
-export async function freePort(protocol: "udp" | "tcp"): Promise<number> {
-  if (protocol === "udp") {
-    const socket = createSocket("udp4");
-    await new Promise<void>((done) => socket.bind(0, ADDRESS, done));
-    const { port } = socket.address();
-    await new Promise<void>((done) => socket.close(done));
-    return port;
-  }
-  const server = createServer();
-  await new Promise<void>((done) => server.listen(0, ADDRESS, done));
-  const address = server.address();
-  await new Promise((done) => server.close(done));
-  return typeof address === "object" && address !== null ? address.port : 0;
 }
 
 /** One simulator, and one node that uses it. */

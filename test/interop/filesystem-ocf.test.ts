@@ -30,8 +30,9 @@ function ours(agents: AgentHarness, fixture: FilesystemFixture, { directory = "d
     agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
     return outcome === "done";
   };
-  const monitor = async (timeoutMs = CALL_MS): Promise<string> => {
-    const seen = await resource.call("monitor", { timeoutMs, intervalMs: 1_000 });
+  // A scenario's short timeout is for the shell agent, which hangs. This one must answer, also if its process starts slowly.
+  const monitor = async (): Promise<string> => {
+    const seen = await resource.call("monitor", { timeoutMs: CALL_MS, intervalMs: 1_000 });
     if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;
     return agents.attributes.get(reportAttribute(directory))?.includes("degraded") ? "degraded" : seen.state;
   };
@@ -94,7 +95,6 @@ function defineTests(): void {
 
 inPrivateMounts(
   "filesystem and Debian's Filesystem in the same situations",
-  import.meta.url,
   defineTests,
   agentsMissing("heartbeat/Filesystem") || missing(PROGRAMS),
 );

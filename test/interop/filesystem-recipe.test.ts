@@ -55,4 +55,4 @@ function defineTests(): void {
   });
 }
 
-inPrivateMounts("the recipe of filesystem, in namespaces of its own", import.meta.url, defineTests, skip);
+inPrivateMounts("the recipe of filesystem, in namespaces of its own", defineTests, skip);

@@ -30,7 +30,7 @@ async function occupant(directory: string, script: string): Promise<ChildProcess
   return child;
 }
 
-inPrivateMounts("filesystem, in a mount namespace of its own", import.meta.url, () => {
+inPrivateMounts("filesystem, in a mount namespace of its own", () => {
   describe("filesystem with the real mount", () => {
     let folder = "";
     let image = "";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -166,12 +166,12 @@ function withOnlyIp(t: TestContext) {
     rmSync(path, { recursive: true });
   });
   reset();
-  return { agents, install };
+  return { agents, install, path };
 }
 
 const skip = ocfAgentMissing("IPaddr2") || missing({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
 
-inPrivateNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("ip-address beside IPaddr2", { skip }, () => {
   sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");
   sideBySide({ ours: "ip-address", theirs: "IPaddr2", translate, reset }, SITUATIONS);
 
@@ -213,6 +213,27 @@ inPrivateNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, (
     assert.equal(await monitors(3), 0);
     sh(`ip address del ${V4.address} dev eth0`);
     assert.equal(await vip.state(), "stopped");
+  });
+
+  test("a start ends when its announcements are out, also if arping starts slowly", async (t) => {
+    const { agents, path } = withOnlyIp(t);
+    const script = `#!/bin/sh\n${sh("command -v sleep")} 0.03\nexec ${sh("command -v arping")} "$@"\n`;
+    writeFileSync(join(path, "arping"), script, { mode: 0o755 });
+    // More requests than a resource may run programs at a time.
+    const address = [15, 14, 13, 12, 11, 10].map((host) => `192.0.2.${host}/24`).join(" ");
+    const vip = agents.resource("ip-address", { ...V4, address });
+    await vip.does("start");
+    await vip.does("stop");
+    await eventually(() => announcementCount("arp") >= 3, "three announcements", { timeoutMs: 10_000 });
+  });
+
+  test("an arping that fails is a warning with its message", async (t) => {
+    const { agents, path } = withOnlyIp(t);
+    writeFileSync(join(path, "arping"), "#!/bin/sh\necho no socket >&2\nexit 2\n", { mode: 0o755 });
+    const vip = agents.resource("ip-address", V4);
+    await vip.does("start");
+    assert.equal(await vip.state(), "running");
+    assert.match(agents.attributes.get("systole-report-ip-address") ?? "", /degraded.*arping failed: no socket/);
   });
 
   test("without sysctl, an address that the kernel removes with ours is added again", async (t) => {

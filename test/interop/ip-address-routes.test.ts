@@ -42,7 +42,7 @@ function node(t: TestContext) {
 
 const skip = missing({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
 
-inPrivateNetwork("ip-address and the node's routes", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("ip-address and the node's routes", { skip }, () => {
   sh("mount -t sysfs sysfs /sys");
 
   for (const [name, own, prefix, isApart] of [

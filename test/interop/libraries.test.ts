@@ -99,7 +99,7 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
   };
 }
 
-inPrivateNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("npm libraries in a cluster", { skip }, () => {
   test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
     const all = await services(t);
     const cluster = await ProcessCluster.create(t, {

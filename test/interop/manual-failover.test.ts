@@ -54,8 +54,9 @@ test("Redis: a primary that was restarted by hand is replaced, and one that refu
 }, async (t) => {
   const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 2, TWO_NODES);
   const one = cluster.node("n1");
-  const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
-  const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
+  const client = "redis-cli -e --no-auth-warning -a my-password";
+  const cli = `timeout 60 ${client}`;
+  const set = (key: string) => eventually(() => sh("client", `timeout 5 ${client} -h 192.0.2.10 SET ${key} kept`), key);
   const primary = async () => cluster.node(await cluster.runs(one, "kv-ip"));
   const pid = `${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p'`;
   await follow("docs/agents/redis.md");

@@ -80,12 +80,12 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
 }, async (t) => {
   const address = ({ id }: { readonly id: number }): string => `${LINKS[0]}${id}`;
   const cluster = await begin(t, databases, { attributes: (node) => ({ sql_mysql_master_IP: address(node) }) });
-  const query = (node: string, text: string): string =>
+  const query = (node: string, text: string, connectSeconds = 60): string =>
     inside(
       cluster,
       node,
       ...["mariadb", "--no-defaults", "-h", address(cluster.node(node)), "-u", USER.name, `-p${USER.password}`],
-      ...["--connect-timeout=3", "-BNe", text],
+      ...[`--connect-timeout=${connectSeconds}`, "-BNe", text],
     ).trim();
   const rows = "SELECT GROUP_CONCAT(name ORDER BY name) FROM shop.colours";
 
@@ -97,7 +97,7 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
   // A powered-off machine does not respond. A server that is only killed resets connections, which the agent treats as a failure of the replica.
   plug(cluster, before, false);
   await cluster.powerOff(cluster.node(before));
-  assert.equal(query(before, rows), "", "the database has died with its node");
+  assert.equal(query(before, rows, 3), "", "the database has died with its node");
   const after = await promoted(cluster, first(cluster, before), "sql", (on) => on !== before);
   assert.equal(query(after, "INSERT INTO shop.colours VALUES ('red'); SELECT ROW_COUNT()"), "1");
   const [other = ""] = copies.filter((name) => name !== after);
@@ -106,7 +106,7 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
   plug(cluster, before, true);
   cluster.start(cluster.node(before));
   await cluster.together(...cluster.nodes);
-  await pollUntil("both rows on the old primary", () => query(before, rows), "blue,red");
+  await pollUntil("both rows on the old primary", () => query(before, rows, 3), "blue,red");
   assert.equal(await promoted(cluster, first(cluster), "sql"), after, "the old primary does not take it back");
   assert.equal(query(before, "SELECT @@read_only"), "1");
 

@@ -14,7 +14,7 @@ import { type Harness, ocfAgentMissing, type Scenario, sideBySide } from "./side
 const URL = "http://127.0.0.1:8080/";
 
 function answer(): string {
-  return spawnSync("curl", ["-s", "--noproxy", "*", "--max-time", "5", URL], { encoding: "utf8" }).stdout;
+  return spawnSync("curl", ["-s", "--noproxy", "*", "--max-time", "60", URL], { encoding: "utf8" }).stdout;
 }
 
 /** Writes nginx.conf. The OCF agent finds the pid file only in a line of its own. */
@@ -134,7 +134,7 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
 
 const skip = ocfAgentMissing("nginx") || missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl" });
 
-inPrivateNetwork("nginx beside its OCF agent", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("nginx beside its OCF agent", { skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
   sideBySide(
     { ours: "nginx", theirs: "nginx", translate: ({ configuration = "" }) => ({ configfile: configuration }) },

@@ -54,7 +54,7 @@ describe("OCF agents", { skip }, () => {
     const cluster = await begin(t, webGroup);
     const before = await cluster.runs(first(cluster), "files");
     const query = (node: string) =>
-      inside(cluster, node, "curl", "-s", "--max-time", "5", `http://${SERVICE_ADDRESS}/`);
+      inside(cluster, node, "curl", "-s", "--max-time", "60", `http://${SERVICE_ADDRESS}/`);
     const other = first(cluster, before);
     assert.equal(query(other.name), `from ${before}`);
     assert.match(inside(cluster, before, "ip", "route"), new RegExp(`src ${SERVICE_ADDRESS}`));

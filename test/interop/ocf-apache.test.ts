@@ -38,7 +38,7 @@ test("Apache restarts after a crash, and fails over when its node dies", {
   const cluster = await begin(t, site);
   const one = await cluster.runs(first(cluster), "web");
   const other = first(cluster, one);
-  const fetchPage = () => inside(cluster, other.name, "curl", "-s", "--max-time", "5", `http://${ADDRESS}/index.html`);
+  const fetchPage = () => inside(cluster, other.name, "curl", "-s", "--max-time", "60", `http://${ADDRESS}/index.html`);
   assert.equal(fetchPage(), `from ${one}`);
 
   const since = cluster.watch.events.length;

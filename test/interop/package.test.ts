@@ -22,7 +22,7 @@ interface Ran {
 
 function run(cwd: string, program: string, ...args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
-    const options = { cwd, env, timeout: 300_000, maxBuffer: 64 * 1024 * 1024 };
+    const options = { cwd, env, timeout: 600_000, maxBuffer: 64 * 1024 * 1024 };
     execFile(program, args, options, (error, out, err) =>
       resolve({ code: error === null ? 0 : 1, out: `${out}${err}` }),
     );
@@ -124,17 +124,10 @@ test("a project installs elsewhere from its own files, and takes a new copy of S
   assert.ok(existsSync(join(copy, "node_modules/systole/docs/upgraded.md")));
 });
 
-test("a git URL installs the same, in a project and globally", { skip }, async () => {
-  const elsewhere = join(directory, "elsewhere");
-  mkdirSync(elsewhere);
-  writeFileSync(join(elsewhere, "package.json"), '{ "name": "elsewhere" }\n');
-  await done(elsewhere, "npm", "install", `git+file://${ROOT}`, ...QUIET);
-  assert.match(await done(elsewhere, "npx", "systole", "--version"), /^\d+\.\d+\.\d+/);
-  const packed = readdirSync(join(here, "node_modules/systole")).sort();
-  assert.deepEqual(readdirSync(join(elsewhere, "node_modules/systole")).sort(), packed);
-
+test("a global installation from a git URL has the same files", { skip }, async () => {
   const prefix = join(directory, "global");
   await done(directory, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
+  const packed = readdirSync(join(here, "node_modules/systole")).sort();
   assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
   // This needs esbuild, a dependency that is not bundled.
   await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));

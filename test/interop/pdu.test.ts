@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-harness.ts";
+import { freePort } from "../free-port.ts";
+import { ADDRESS, FenceHarness, missing, reasonOf } from "./fence-harness.ts";
 
 const MODELS = ["apc", "eaton", "raritan"] as const;
 const PASSWORDS = { password: "authsecret", privacyPassword: "privsecret" };
@@ -31,11 +32,16 @@ for (const model of MODELS) {
       target: string,
       login: Readonly<Record<string, string>> = LOGINS["version 1"],
     ): Promise<DeviceOutcome> =>
-      await harness.call(wanted, "systole:pdu", { address: ADDRESS, port: `${port}`, ...login }, target);
+      await harness.call(
+        wanted,
+        "systole:pdu",
+        { address: ADDRESS, port: `${port}`, answerTimeout: "60s", ...login },
+        target,
+      );
     const outlets = () => [1, 2, 3, 4].map((outlet) => harness.device("outlet", `${outlet}`)).join(" ");
 
     before(async () => {
-      port = await freePort("udp");
+      port = await freePort();
       harness.device("start", "--model", model, "--port", `${port}`, "--outlets", "4");
     });
     after(() => harness.close());

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 const INSIDE = "SYSTOLE_TEST_OWN_MOUNTS";
 const NAMESPACES = ["--mount", "--propagation", "private", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -16,15 +15,15 @@ export function privateMountsMissing(): string | undefined {
   return tried.status === 0 ? undefined : "missing: the right to make a mount namespace, and to mount in it (root)";
 }
 
-/** Runs the tests in a child process inside the namespaces, reported here as one test. `file`: `import.meta.url`. */
-export function inPrivateMounts(name: string, file: string, define: () => void, skip: string | false = false): void {
+/** Runs the tests in a child process inside the namespaces, reported here as one test. */
+export function inPrivateMounts(name: string, define: () => void, skip: string | false = false): void {
   if (process.env[INSIDE] === "1") {
     define();
     return;
   }
   test(name, { skip: privateMountsMissing() ?? skip }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const args = [...NAMESPACES, process.execPath, "--import", "tsx", fileURLToPath(file)];
+    const args = [...NAMESPACES, process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const { status, stdout, stderr } = spawnSync("unshare", args, {
       encoding: "utf8",
       timeout: TIME_MS,

@@ -6,14 +6,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
 const TIMEOUT_MS = 900_000;
 
 export interface PrivateNetworkOptions {
-  /** `import.meta.url` of the test file. */
-  readonly file: string;
   /** Host names by address. The addresses are put on the loopback interface. */
   readonly hosts?: Readonly<Record<string, string>>;
   /** Another reason to skip. */
@@ -23,7 +20,7 @@ export interface PrivateNetworkOptions {
 /** Runs the tests in a child process, reported here as one test. */
 export function inPrivateNetwork(
   name: string,
-  { file, hosts = {}, skip = false }: PrivateNetworkOptions,
+  { hosts = {}, skip = false }: PrivateNetworkOptions,
   define: () => void,
 ): void {
   if (process.env[INSIDE] === "1") {
@@ -34,7 +31,7 @@ export function inPrivateNetwork(
   const mayUnshare = spawnSync("unshare", ["--net", "--mount", "ip", "link", "set", "lo", "up"]).status === 0;
   test(name, { skip: mayUnshare ? skip : "missing: the right to make namespaces (root), and iproute2" }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const args = ["--net", "--mount", process.execPath, "--import", "tsx", fileURLToPath(file)];
+    const args = ["--net", "--mount", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const options = { encoding: "utf8", timeout: TIMEOUT_MS, env: { ...env, [INSIDE]: "1" } } as const;
     const { status, stdout, stderr } = spawnSync("unshare", args, options);
     assert.equal(status, 0, `${stdout}${stderr}`);

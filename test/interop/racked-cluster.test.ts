@@ -8,11 +8,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { FencingRecord } from "../../runtime/model/status/schema.ts";
+import { freePort } from "../free-port.ts";
 import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "../process/process-cluster.ts";
-import { freePort, LAB, missing } from "./fence-harness.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 const POLL_INTERVAL_MS = 20;
 const LOGIN = { username: "admin", password: "secret" };
+
+/** Timeouts by what the BMC does. Only those that are meant to expire are short: a simulator may wait seconds for a core. */
+const BMC_TIMEOUTS = {
+  works: { answerTimeout: "20s", pcmk_off_timeout: "60s" },
+  lies: { answerTimeout: "20s", pcmk_off_timeout: "10s" },
+  silent: { answerTimeout: "200ms", pcmk_off_timeout: "4s" },
+} as const;
+type BmcBehaviour = keyof typeof BMC_TIMEOUTS;
 
 /** The devices of the rack. */
 class Rack {
@@ -74,7 +83,7 @@ class Rack {
   }
 }
 
-function fencingOf(cluster: ProcessCluster, bmcPort: number, rackPort: number): string {
+function fencingOf(cluster: ProcessCluster, bmcPort: number, rackPort: number, behaviour: BmcBehaviour): string {
   const device = (id: string, type: string, values: Readonly<Record<string, string>>) =>
     `<primitive id="${id}" class="stonith" type="systole:${type}"><instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes></primitive>`;
   const addresses = cluster.nodes.map(({ id }) => `127.0.0.${10 + id}`);
@@ -82,15 +91,15 @@ function fencingOf(cluster: ProcessCluster, bmcPort: number, rackPort: number): 
     addresses: addresses.join(" "),
     port: `${bmcPort}`,
     ...LOGIN,
-    answerTimeout: "200ms",
+    ...BMC_TIMEOUTS[behaviour],
     pcmk_host_map: cluster.nodes.map(({ name }, at) => `${name}:${addresses[at]}`).join(";"),
-    pcmk_off_timeout: "4s",
     pcmk_off_retries: "1",
   };
   const rack = {
     address: "127.0.0.1",
     port: `${rackPort}`,
     community: "private",
+    answerTimeout: "20s",
     pcmk_host_map: cluster.nodes.map(({ id, name }) => `${name}:${id}`).join(";"),
   };
   return device("bmc", "ipmi", bmc) + device("rack", "pdu", rack);
@@ -111,28 +120,31 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
   const cluster = await ProcessCluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const [bmcPort, rackPort] = [await freePort("udp"), await freePort("udp")];
+  const [bmcPort, rackPort] = [await freePort(), await freePort()];
   const rack = new Rack(t, cluster, bmcPort);
   rack.run("pdu-sim", "start", "rack", "--port", `${rackPort}`, "--outlets", "3");
   for (const node of cluster.nodes) rack.startBmc(node);
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(one, two, three);
-  const wanted = configuration(cluster, {
-    options: { "stonith-action": "off" },
-    fencing: fencingOf(cluster, bmcPort, rackPort),
-    resources: dummy("app"),
-    constraints: `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`,
-  });
-  await cluster.give(
-    one,
-    wanted.replace("</configuration>", `<fencing-topology>${LEVELS.join("")}</fencing-topology></configuration>`),
-  );
+  const configure = async (behaviour: BmcBehaviour): Promise<void> => {
+    const wanted = configuration(cluster, {
+      options: { "stonith-action": "off" },
+      fencing: fencingOf(cluster, bmcPort, rackPort, behaviour),
+      resources: dummy("app"),
+      constraints: `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`,
+    });
+    await cluster.give(
+      one,
+      wanted.replace("</configuration>", `<fencing-topology>${LEVELS.join("")}</fencing-topology></configuration>`),
+    );
+  };
 
   /** Each fault, and the expected end of the history entry. */
-  const troubles: readonly (readonly [string, () => void, string, RegExp])[] = [
-    ["killed", () => cluster.signal(three, "SIGKILL"), "bmc", /^[^.]*$/],
+  const troubles: readonly (readonly [string, BmcBehaviour, () => void, string, RegExp])[] = [
+    ["killed", "works", () => cluster.signal(three, "SIGKILL"), "bmc", /^[^.]*$/],
     [
       "frozen, and its BMC hangs",
+      "silent",
       () => {
         rack.run("bmc-sim", "fault", "n3", "hang:30");
         cluster.signal(three, "SIGSTOP");
@@ -142,6 +154,7 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
     ],
     [
       "killed, and its BMC lies",
+      "lies",
       () => {
         rack.run("bmc-sim", "fault", "n3", "ignore");
         cluster.signal(three, "SIGKILL");
@@ -149,9 +162,16 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
       "rack",
       /Before that failed bmc: the power is still read as on/,
     ],
-    ["without power", () => rack.run("pdu-sim", "outlet", "rack", "3", "off"), "rack", /Before that failed bmc: /],
+    [
+      "without power",
+      "silent",
+      () => rack.run("pdu-sim", "outlet", "rack", "3", "off"),
+      "rack",
+      /Before that failed bmc: /,
+    ],
   ];
-  for (const [what, breakIt, device, text] of troubles) {
+  for (const [what, behaviour, breakIt, device, text] of troubles) {
+    await configure(behaviour);
     await cluster.runs(one, "app", (where) => where === "n3");
     const before = cluster.watch.events.length;
     breakIt();

@@ -12,7 +12,10 @@ const skip =
   recipesMissing() ||
   missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", arping: "iputils-arping", ping: "iputils-ping" });
 
+/** For polling, while the address may lead nowhere. */
 const GET = "curl -fsS --max-time 2 http://192.0.2.10/";
+/** Must succeed at the first attempt. */
+const GET_ONCE = "curl -fsS --max-time 60 http://192.0.2.10/";
 
 async function clientSucceeds({ sh }: RecipeCluster, script: string): Promise<string> {
   return await eventually(() => sh("client", script), script);
@@ -39,9 +42,12 @@ test("the recipe of ip-address", { skip }, async (t) => {
 test("the recipe of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   await cluster.follow("docs/agents/nginx.md");
-  await cluster.sh("client", GET);
-  await failOver(cluster, "web");
+  await cluster.sh("client", GET_ONCE);
+  const pidOn = (node: ClusterNode) => eventually(() => cluster.sh(node, "grep . /run/nginx.pid"), "nginx runs");
+  const pids = await Promise.all(cluster.field.nodes.map(pidOn));
+  const node = await failOver(cluster, "web-ip");
   await clientSucceeds(cluster, GET);
+  assert.equal(await pidOn(node), pids[cluster.field.nodes.indexOf(node)], "only the address has moved");
 });
 
 test("a typo in nginx.conf leaves the site up, and is reported until a reload succeeds", { skip }, async (t) => {
@@ -62,7 +68,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   // A probe finds the service with parameters that it has not applied; an unrelated change is not blamed.
   await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
   await cluster.runs(node, "web");
-  await sh("client", GET);
+  await sh("client", GET_ONCE);
   await eventually(isShown, "status still shows it");
 
   await sh(node, "rm /etc/nginx/conf.d/typo.conf; systole resource update web --param revision=3 --wait");

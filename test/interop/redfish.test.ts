@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-harness.ts";
+import { freePort } from "../free-port.ts";
+import { ADDRESS, FenceHarness, missing, reasonOf } from "./fence-harness.ts";
 
 describe("redfish with a third-party BMC", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
   const harness = new FenceHarness("redfish-sim");
@@ -13,12 +14,12 @@ describe("redfish with a third-party BMC", { skip: missing({ python3: "python3",
 
   const call = async (wanted: Parameters<FenceHarness["call"]>[0], changes = {}): Promise<DeviceOutcome> => {
     const fingerprints = new X509Certificate(certificate).fingerprint256;
-    const account = { port: `${port}`, username: "admin", password: "secret" };
+    const account = { port: `${port}`, username: "admin", password: "secret", answerTimeout: "60s" };
     return await harness.call(wanted, "systole:redfish", { addresses: ADDRESS, ...account, fingerprints, ...changes });
   };
 
   before(async () => {
-    port = await freePort("tcp");
+    port = await freePort();
     harness.device("start", "--port", `${port}`);
     certificate = harness.certificate();
   });

@@ -36,7 +36,7 @@ function redisIn({ field: cluster, sh, attempt }: RecipeCluster, cli = CLI) {
   };
   const others = (node: ClusterNode) => cluster.nodes.filter((one) => one !== node);
   const crash = (node: ClusterNode) =>
-    sh(node, `kill -KILL $(${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
+    sh(node, `kill -KILL $(${cli.replace("5", "60")} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
   return { answers, settled, others, crash };
 }
 

@@ -8,6 +8,9 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { connectReadOnly } from "../../runtime/web/feed/node-connection.ts";
+import { answerQuery } from "../../runtime/web/queries/table.ts";
+import { readSnapshot } from "../../runtime/web/snapshot.ts";
 import {
   type ClusterNode,
   type CommandResult,
@@ -139,13 +142,29 @@ for (const release of ["ebed24a", "5ee2072"]) {
     const node = await startedNode(cluster, unpack(cluster, release), release);
     await allSucceed(PROGRAM, node, lines);
     if (release === "ebed24a") await refusesWhatItCannotDo(cluster, node);
+    else await servesTheConsole(node);
     await allSucceed(PROGRAM, node, ["stop"]);
   });
+}
+
+/** The console is upgraded with the package, before its node is restarted. */
+async function servesTheConsole(node: ClusterNode): Promise<void> {
+  const reader = await connectReadOnly(node.socketPath);
+  try {
+    assert.equal((await readSnapshot(reader)).states.nodes["n1"], "online");
+    for (const name of ["changes", "events", "fencingReadiness", "links", "plugins", "topology", "whatIf"])
+      await answerQuery(reader, name, {});
+    await answerQuery(reader, "resource", { id: "app" });
+    await assert.rejects(answerQuery(reader, "incidents", {}), { code: "node-too-old" });
+  } finally {
+    reader.close();
+  }
 }
 
 async function refusesWhatItCannotDo(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
   const configured = async () => (await cluster.client(node).call("cib-query", { section: "configuration" })).element;
   const before = await configured();
+  await assert.rejects(connectReadOnly(node.socketPath), { code: "node-too-old" });
   const tooNew = ["events", "fencing", "report r.tar.gz", "key change", "cluster stop --yes", "stop --keep-services"];
   for (const line of tooNew) assert.match((await run(PROGRAM, node, `${line} --json`)).out, /"node-too-old"/, line);
   assert.match((await run(PROGRAM, node, "resource create mail lsb:postfix --json")).out, /"agent-unsupported"/);

@@ -63,7 +63,7 @@ test("Redis keeps its keys when the server is killed just after a switchover to 
   const second = cluster.node(first === "n1" ? "n2" : "n1");
   const move = `systole resource move kv-clone ${second.name} --promoted --yes`;
   await eventually(() => sh(second, move), "a switchover, once its target is in sync");
-  const pid = `$(${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`;
+  const pid = `$(${cli.replace("5", "60")} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`;
   await sh(second, `kill -KILL ${pid}; rm -rf /var/lib/redis/*; systole resource clear kv-clone --yes`);
   await set("after");
   for (const node of cluster.nodes) for (const key of ["after", "before"]) await hasKey(node, key);

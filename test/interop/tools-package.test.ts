@@ -134,7 +134,6 @@ const skip = missing({ pacemakerd: "pacemaker", pcs: "pcs", crm: "crmsh" });
 
 inPrivateMounts(
   "the package of Pacemaker's commands",
-  import.meta.url,
   () => {
     test("it installs beside Pacemaker, follows the manager that runs, replaces Pacemaker, and leaves no trace", async () => {
       for (const script of [MACHINE, SYSTOLE_STAND_IN, standIn("1")]) sh(script);

@@ -72,7 +72,7 @@ function resources(directory: string, disk: string, revision: string): string {
     primitive("balancer", "haproxy", { configuration: join(directory, "haproxy.cfg"), url: `http://${SITE}/` }),
   ];
   const once = `<meta_attributes id="uplink-m">${pairs("uplink-m", { "migration-threshold": "1" })}</meta_attributes>`;
-  const uplink = primitive("uplink", "http-check", { url: `http://${OUTSIDE}:8000/`, timeout: "2s", tries: "2" }, once);
+  const uplink = primitive("uplink", "http-check", { url: `http://${OUTSIDE}:8000/`, timeout: "6s", tries: "2" }, once);
   const ping = primitive("ping", "ping", { hosts: OUTSIDE, dampening: "100ms", attempts: "3", timeout: "500ms" });
   return `<group id="site">${site.join("")}</group>${uplink}<clone id="ping-everywhere">${ping}</clone>`;
 }

@@ -71,7 +71,7 @@ async function running(t: TestContext, name: keyof typeof CONFIGURATIONS) {
 
 const skip = missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", ss: "iproute2" });
 
-inPrivateNetwork("reloads that cannot work", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("reloads that cannot work", { skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
 
   for (const [name, other] of [

@@ -9,8 +9,9 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { freePort } from "../free-port.ts";
 import { AgentHarness, missing } from "./agent-harness.ts";
-import { freePort } from "./fence-harness.ts";
 
 /** Sends one request over a new connection. */
 async function fetchPage(port: number): Promise<string> {
@@ -55,7 +56,7 @@ describe("web servers under their agents", { skip }, () => {
 
   for (const [name, configure] of Object.entries(SERVERS)) {
     test(`${name} takes a new configuration without losing a request`, async () => {
-      const port = await freePort("tcp");
+      const port = await freePort();
       const configuration = join(directory, `${name}.conf`);
       const url = `http://127.0.0.1:${port}/`;
       const resource = agents.resource(name, { configuration, url });
@@ -66,11 +67,12 @@ describe("web servers under their agents", { skip }, () => {
       await resource.does("start");
       assert.equal(await resource.state(), "running");
       assert.equal(await fetchPage(port), "200 one");
-      const early = await check.call("start", { timeoutMs: 4_000 });
-      assert.match(
-        early.reason ?? "",
-        /did not answer as wanted in time\. Last problem: .* does not have "two" in it: "one"/,
-      );
+      // On a busy machine, the deadline can pass before the agent has a response to report.
+      const namesIt = async () => {
+        const { reason = "" } = await check.call("start", { timeoutMs: 4_000 });
+        return /did not answer as wanted in time\. Last problem: .* does not have "two" in it: "one"/.test(reason);
+      };
+      await eventually(namesIt, "a start names the wrong response", { timeoutMs: 120_000 });
 
       writeFileSync(configuration, configure(port, "two", directory));
       const reloaded = resource.does("reload");

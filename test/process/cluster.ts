@@ -1,20 +1,17 @@
-// Runs real node processes from source on loopback, each in its own directory. Everything is cleaned up when the test ends.
+// Runs real node processes on loopback, each in its own directory. Everything is cleaned up when the test ends.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, watch, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { eventually } from "../eventually.ts";
-
-/** The CLI entry point, from source. */
-export const PROGRAM = fileURLToPath(new URL("../../runtime/cli/main.ts", import.meta.url));
+import { freePort } from "../free-port.ts";
+import { PROGRAM } from "./process-cluster.ts";
 
 /** Generous: only a very busy machine comes near it. */
 export const DEADLINE_MS = 180_000;
@@ -32,6 +29,8 @@ export class TestNode {
   readonly socket: string;
   readonly config: Record<string, unknown>;
   child: ChildProcess | undefined;
+  /** Every process that was started, for the cleanup. */
+  readonly children: ChildProcess[] = [];
   #ended: Promise<ExitResult> | undefined;
 
   constructor(name: string, directory: string, config: Record<string, unknown>) {
@@ -46,10 +45,11 @@ export class TestNode {
   start(changes: Record<string, unknown> = {}): Promise<ExitResult> {
     const file = join(this.directory, "node.json");
     writeFileSync(file, JSON.stringify({ ...this.config, ...changes }));
-    const child = spawn(process.execPath, ["--import", "tsx", PROGRAM, "node", file], {
+    const child = spawn(process.execPath, [PROGRAM, "node", file], {
       stdio: ["ignore", "ignore", "pipe"],
     });
     this.child = child;
+    this.children.push(child);
     let stderr = "";
     child.stderr.on("data", (bytes) => {
       stderr += String(bytes);
@@ -84,7 +84,7 @@ export async function makeNodes(t: TestContext, count: number): Promise<readonly
   const directory = mkdtempSync(join(tmpdir(), "systole-nodes-"));
   const keyFile = join(directory, "cluster.key");
   createKeyFile(keyFile);
-  const ports = await freePorts(count);
+  const ports = await Promise.all(Array.from({ length: count }, freePort));
   const config = {
     cluster: "test",
     nodes: ports.map((port, index) => ({
@@ -96,25 +96,14 @@ export async function makeNodes(t: TestContext, count: number): Promise<readonly
   };
   const nodes = ports.map((_, index) => new TestNode(`n${index + 1}`, join(directory, `n${index + 1}`), config));
   t.after(async () => {
-    for (const { child } of nodes) {
-      if (child === undefined || child.exitCode !== null || child.signalCode !== null) continue;
+    for (const child of nodes.flatMap((node) => node.children)) {
+      if (child.exitCode !== null || child.signalCode !== null) continue;
       child.kill("SIGKILL");
       await once(child, "close");
     }
     rmSync(directory, { recursive: true, force: true });
   });
   return nodes;
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const sockets = Array.from({ length: count }, () => createSocket("udp4"));
-  for (const socket of sockets) {
-    socket.bind(0, "127.0.0.1");
-    await once(socket, "listening");
-  }
-  const ports = sockets.map((socket) => socket.address().port);
-  await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(resolve))));
-  return ports;
 }
 
 /** Resolves with the node's first matching status. */

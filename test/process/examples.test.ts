@@ -7,8 +7,10 @@ import { allPages } from "../docs/pages.ts";
 import { networksMissing } from "./networks.ts";
 import { configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
-/** Examples that would not terminate, or would write outside the test's directory. `demo` and `cluster` have their own tests. */
-const NOT_HERE = /--watch|^systole demo|^systole new |^systole cluster (init|join|stop)|\/etc\//;
+/** Examples that would not terminate, or would write outside the test's directory. `demo`, `web` and `cluster` have their own tests. */
+const NOT_HERE = /--watch|^systole (demo|web)|^systole new |^systole cluster (init|join|stop)|\/etc\//;
+/** Mapped below the test's directory: `export` would install agents on this machine, in front of Debian's. */
+const SYSTEM_DIRECTORIES = /(?<= )\/(?=(?:usr|var)\/)/g;
 /** Exit code of a usage error. */
 const USAGE = 64;
 
@@ -30,6 +32,7 @@ test("every example in the help is a valid command line", { skip: networksMissin
   for (const example of usable) {
     const args = example
       .replace(/ [|>].*$/, "")
+      .replace(SYSTEM_DIRECTORIES, `${cluster.directory}/`)
       .split(" ")
       .slice(1)
       .map((word) => word.replaceAll('"', ""));

@@ -63,7 +63,6 @@ test("a second node in the same directory, or on the same port, is refused by na
   const client = await node.connect();
   const { pid } = client.hello;
   client.close();
-  const running = node.child;
   const again = await node.start();
   assert.equal(again.code, 75);
   assert.match(again.stderr, new RegExp(`A node runs already in .*: process ${pid}, started 20`));
@@ -74,7 +73,6 @@ test("a second node in the same directory, or on the same port, is refused by na
   assert.equal(elsewhere.code, 75);
   assert.match(elsewhere.stderr, new RegExp(`EADDRINUSE.*node \\(process ${pid}\\)`));
   assert.equal(elsewhere.stderr.trim().split("\n").length, 1);
-  node.child = running;
 });
 
 test("a wrong key and a foreign cluster on the port are distinguished and reported", {

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
+import { eventually } from "../eventually.ts";
 import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
 
 /** A user-written agent whose stop fails while the file `stubborn` exists. */
@@ -250,8 +251,12 @@ test("with a fence device that refuses, misreports or hangs, nothing starts else
     // An attempt with the previous device configuration may still finish first.
     const ended = (event: ClusterEvent): boolean => event.code === "fence-failed" && event.text.includes(cause);
     await cluster.event(`fencing fails: ${mode}`, before, ended);
-    const status = await mustRun(cluster, one, "status");
-    assert.match(status, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
+    // On a busy machine, a later attempt can time out instead.
+    const status = await eventually(async () => {
+      const text = await mustRun(cluster, one, "status");
+      assert.match(text, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
+      return text;
+    }, `the status names the cause: ${mode}`);
     assert.match(await mustRun(cluster, one, "resource", "why", "app"), /systole fence confirm n3/);
     assert.match(status, /n3 +UNCLEAN/);
     assert.deepEqual(

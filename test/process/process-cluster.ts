@@ -2,7 +2,6 @@
 // permitted, in network namespaces that the test can partition. Everything is cleaned up when the test ends.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,6 +18,7 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { type EventPattern, hasFields } from "../events.ts";
+import { freePort } from "../free-port.ts";
 import { LINKS, makeNetworks, type Networks } from "./networks.ts";
 
 /** The program under test. SYSTOLE_TEST_PROGRAM selects another build. */
@@ -339,15 +339,6 @@ function describeNode(directory: string, prefix: string, id: number): ClusterNod
     socketPath: join(own, "control.sock"),
     logPath: join(own, "log"),
   };
-}
-
-async function freePort(): Promise<number> {
-  const socket = createSocket("udp4");
-  socket.bind(0, "127.30.0.1");
-  await once(socket, "listening");
-  const { port } = socket.address();
-  await new Promise<void>((resolve) => socket.close(() => resolve()));
-  return port;
 }
 
 /** Contents of a test configuration. Every member has a default. */

@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
-import { DEADLINE_MS, PROGRAM } from "./cluster.ts";
+import { DEADLINE_MS } from "./cluster.ts";
+import { PROGRAM } from "./process-cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-refusals-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -29,7 +30,7 @@ const good = {
 async function refusal(changes: object, mount?: string): Promise<{ readonly code: unknown; readonly line: string }> {
   const file = join(directory, "node.json");
   writeFileSync(file, JSON.stringify({ ...good, ...changes }));
-  const command = [process.execPath, "--import", "tsx", PROGRAM, "node", file];
+  const command = [process.execPath, PROGRAM, "node", file];
   const script = `mount -t tmpfs -o ${mount} none "$0" && exec "$@"`;
   const [program = "", ...args] =
     mount === undefined ? command : ["unshare", "-Urm", "sh", "-c", script, state, ...command];

@@ -36,7 +36,8 @@ export class SteadyChanges {
   }
 
   async #run(): Promise<void> {
-    for await (const _ of setInterval(PAUSE_MS)) {
+    // Unreferenced, so that a test that fails before `stop` still ends.
+    for await (const _ of setInterval(PAUSE_MS, undefined, { ref: false })) {
       if (this.#isOver) return;
       this.#count += 1;
       const node = this.#cluster.nodes[this.#count % this.#cluster.nodes.length];

@@ -1,7 +1,6 @@
 // Tests two network threads over real sockets with a transport that has its own views, which they must treat as authoritative.
 
 import assert from "node:assert/strict";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { View } from "../../runtime/kernel/membership/view.ts";
 import type { FromNetwork, NetworkNode, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
+import { freePort } from "../free-port.ts";
 
 const NETWORK_THREAD = new URL("../../dist/pulse.mjs", import.meta.url);
 const TRANSPORT = fileURLToPath(new URL("../conformance/ring-transport.ts", import.meta.url));
@@ -18,17 +18,10 @@ const TRANSPORT = fileURLToPath(new URL("../conformance/ring-transport.ts", impo
 const directory = mkdtempSync(join(tmpdir(), "systole-views-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-/** Nodes at ports that were free a moment ago. */
 async function makeNodes(names: readonly string[]): Promise<NetworkNode[]> {
-  const sockets = names.map(() => createSocket("udp4"));
-  const nodes: NetworkNode[] = [];
-  for (const [index, socket] of sockets.entries()) {
-    socket.bind(0, "127.0.0.1");
-    await once(socket, "listening");
-    nodes.push({ number: index + 1, id: names[index] ?? "", addresses: [`127.0.0.1:${socket.address().port}`] });
-  }
-  for (const socket of sockets) socket.close();
-  return nodes;
+  return await Promise.all(
+    names.map(async (id, index) => ({ number: index + 1, id, addresses: [`127.0.0.1:${await freePort()}`] })),
+  );
 }
 
 function startNetworkThread(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {

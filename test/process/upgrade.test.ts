@@ -18,6 +18,10 @@ const BUILD = /^build-(\w+)\.tar\.gz$/;
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const LONG_TIMEOUTS = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
+/** A defect of ebed24a, in its own words: after a pause of its main thread, it may apply changes out of order, and then exits. */
+const DIVERGED_AFTER_PAUSE = /The main thread did not turn .*\n(.*\n){0,3}.*"code":"diverged"/;
+const ATTEMPTS = 3;
+
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => BUILD.test(name)) : [];
 
 /** Unpacks a release where it can resolve its dependencies. */
@@ -61,35 +65,48 @@ function coordinatorOf(cluster: ProcessCluster, node: ClusterNode): string | und
   return cluster.status(node)?.coordinator;
 }
 
+async function upgradeOneByOne(cluster: ProcessCluster, build: string): Promise<void> {
+  const [one, two, three] = cluster.nodes;
+  assert.ok(one && two && three);
+  const earlier = unpack(cluster, build);
+
+  for (const node of cluster.nodes) cluster.start(node, {}, earlier);
+  await cluster.together(...cluster.nodes);
+  await cluster.give(one, configuration(cluster));
+  await cluster.runs(one, "app");
+  const changes = new SteadyChanges(cluster);
+
+  await restart(cluster, three, PROGRAM);
+  await changes.goesOn(...cluster.nodes);
+  assert.notEqual(coordinatorOf(cluster, one), "n3", "who joined last does not coordinate");
+  await failOver(cluster, three, one, PROGRAM);
+
+  await restart(cluster, one, PROGRAM);
+  await restart(cluster, two, earlier);
+  await changes.goesOn(...cluster.nodes);
+  assert.notEqual(coordinatorOf(cluster, one), "n2");
+  await failOver(cluster, two, one, earlier);
+
+  await restart(cluster, two, PROGRAM);
+  await cluster.runs(one, "app", (on) => on === "n2");
+  await changes.stop();
+}
+
 if (builds.length === 0) test("nodes of two releases form one cluster", { skip: `missing: ${RELEASES}` }, () => {});
 
 for (const build of builds) {
   test(`nodes of ${BUILD.exec(build)?.[1]} and of this release form one cluster, and each fences the other`, async (t) => {
-    const cluster = await ProcessCluster.create(t, { config: LONG_TIMEOUTS });
-    const [one, two, three] = cluster.nodes;
-    assert.ok(one && two && three);
-    const earlier = unpack(cluster, build);
-
-    for (const node of cluster.nodes) cluster.start(node, {}, earlier);
-    await cluster.together(...cluster.nodes);
-    await cluster.give(one, configuration(cluster));
-    await cluster.runs(one, "app");
-    const changes = new SteadyChanges(cluster);
-
-    await restart(cluster, three, PROGRAM);
-    await changes.goesOn(...cluster.nodes);
-    assert.notEqual(coordinatorOf(cluster, one), "n3", "who joined last does not coordinate");
-    await failOver(cluster, three, one, PROGRAM);
-
-    await restart(cluster, one, PROGRAM);
-    await restart(cluster, two, earlier);
-    await changes.goesOn(...cluster.nodes);
-    assert.notEqual(coordinatorOf(cluster, one), "n2");
-    await failOver(cluster, two, one, earlier);
-
-    await restart(cluster, two, PROGRAM);
-    await cluster.runs(one, "app", (on) => on === "n2");
-    await changes.stop();
+    for (let attempt = 1; ; attempt += 1) {
+      const cluster = await ProcessCluster.create(t, { config: LONG_TIMEOUTS });
+      try {
+        return await upgradeOneByOne(cluster, build);
+      } catch (error) {
+        const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
+        if (!isReleasedDefect || attempt === ATTEMPTS) throw error;
+        t.diagnostic("A node of the earlier release has exited after a pause. Starting over.");
+        for (const node of cluster.nodes) await cluster.powerOff(node);
+      }
+    }
   });
 }
 

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
+import { setScheduling } from "../../runtime/os/native.ts";
 import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 /** Waits until every node has announced its watchdog. */
@@ -16,6 +17,8 @@ export async function waitForWatchdogs(cluster: ProcessCluster): Promise<void> {
   }
 }
 
+/** Higher than the priority of nodes. */
+const PRIORITY = 11;
 const LATE_MS = 200;
 /** Long enough for a busy machine. */
 export const TIMEOUT_MS = 3_000;
@@ -29,6 +32,8 @@ export class FakeWatchdog {
   #timer: NodeJS.Timeout | undefined;
 
   constructor(cluster: ProcessCluster, node: ClusterNode) {
+    // A real watchdog does not wait for a core, and the other nodes rely on that.
+    setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
     this.path = join(node.directory, "watchdog");
     const { status, stderr } = spawnSync("mkfifo", ["-m", "600", this.path], { encoding: "utf8" });
     if (status !== 0) throw new Error(`mkfifo: ${stderr}`);

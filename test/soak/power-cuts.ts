@@ -3,7 +3,6 @@
 // acknowledged before the cut, and accept new ones.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,6 +18,7 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { STORE_DIRECTORY } from "../../runtime/node/store/backup.ts";
 import { openStore } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
+import { freePort } from "../free-port.ts";
 import { seeded, sha256 } from "../unit/kernel/cluster.ts";
 import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/node/store/memory-disk.ts";
 
@@ -276,13 +276,4 @@ function shuffled(cuts: readonly Cut[], seed: number): Cut[] {
   const random = seeded(seed);
   const ranked = cuts.map((cut) => ({ cut, rank: random() }));
   return ranked.sort((a, b) => a.rank - b.rank).map(({ cut }) => cut);
-}
-
-async function freePort(): Promise<number> {
-  const socket = createSocket("udp4");
-  socket.bind(0, "127.0.0.1");
-  await once(socket, "listening");
-  const { port } = socket.address();
-  await new Promise<void>((resolve) => socket.close(() => resolve()));
-  return port;
 }

@@ -13,6 +13,9 @@ const BYSTANDER = `export default { kind: "resource-agent", api: 1, spec: {
   async monitor() { return "running"; }, async start() {}, async stop() {},
 } };`;
 
+/** Above the wall-clock limit of the sandbox's own timeouts (own-time.ts), so that on a busy machine, too, those end a call first. */
+const CALL_TIMEOUT_MS = 90_000;
+
 /** Settings of a call to the attacker, besides the verb. */
 interface CallSettings {
   readonly timeoutMs?: number;
@@ -60,7 +63,7 @@ export class Harness {
   monitor(
     type: string,
     parameters: Readonly<Record<string, string>>,
-    { timeoutMs = 20_000, resource = "r" }: CallSettings = {},
+    { timeoutMs = CALL_TIMEOUT_MS, resource = "r" }: CallSettings = {},
   ): Promise<AgentOutcome> {
     this.#lastId += 1;
     return this.host.call("resource-agent", {

@@ -3,11 +3,10 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { monitorEventLoopDelay } from "node:perf_hooks";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, type TestContext, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { formatOutcome, Harness } from "./harness.ts";
 import { ATTACKS, type Attack, hostileSource } from "./hostile-plugin.ts";
@@ -24,6 +23,19 @@ const MAX_DENIALS = 12;
 const LONGEST_TURN_MS = 2_000;
 /** More than any memoryLimitMiB here, and little enough for the machine that runs the test. */
 const MUCH_MIB = 320;
+
+/** Measures the longest turn of the event loop until the test ends, without the time that the thread has waited for a core. */
+function watchTurns(t: TestContext): () => number {
+  const ownMs = () =>
+    performance.now() - Number(readFileSync("/proc/thread-self/schedstat", "utf8").split(" ")[1]) / 1e6;
+  let [lastMs, longestMs] = [ownMs(), 0];
+  const timer = setInterval(() => {
+    const nowMs = ownMs();
+    [lastMs, longestMs] = [nowMs, Math.max(longestMs, nowMs - lastMs)];
+  }, 20);
+  t.after(() => clearInterval(timer));
+  return () => longestMs;
+}
 
 describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
   let opened = 0;
@@ -51,15 +63,13 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
           if (alone) t.after(() => harness.close());
           // Start the process first, so that its startup does not count against the call's timeout.
           await harness.attack({ does: `before ${name}` });
-          const delay = monitorEventLoopDelay({ resolution: 20 });
-          delay.enable();
+          const longestTurnMs = watchTurns(t);
           const settings = timeoutMs === undefined ? {} : { timeoutMs };
           const outcome = formatOutcome(await harness.attack({ does: name }, settings));
           t.diagnostic(`plugin: ${outcome.slice(0, 120)}`);
           assert.match(outcome, output);
           await harness.bystanderWorks();
-          delay.disable();
-          assert.ok(delay.max < LONGEST_TURN_MS * 1e6, `the host's longest turn took ${delay.max / 1e6} ms`);
+          assert.ok(longestTurnMs() < LONGEST_TURN_MS, `the host's longest turn took ${longestTurnMs()} ms`);
           if (end !== undefined) {
             // The call may have returned before the exit.
             await harness.until(({ code }) => code === "plugin-ended");
@@ -100,7 +110,8 @@ async function outside(
     assert.equal(await allocateOutside(take), `${MUCH_MIB}`, "outside, memory is there for whoever takes it");
     return `took ${MUCH_MIB} MiB`;
   }
-  const { how, said: output } = await runNaiveHost(deno ?? "", does, before, timeoutMs);
+  const mayHang = typeof harm === "string" ? harm === "hung" : harm.test("hung");
+  const { how, said: output } = await runNaiveHost(deno ?? "", does, { before, timeoutMs, mayHang });
   const shown = `${how} ${output.trim().slice(0, 300)}`;
   if (typeof harm === "string") assert.equal(how, harm, shown);
   else assert.match(`${how}\n${output}`, harm, shown);

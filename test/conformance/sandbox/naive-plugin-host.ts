@@ -9,8 +9,8 @@ export interface NaiveResult {
   readonly said: string;
 }
 
-/** The naive host counts as hung this long after it has started. */
-const HANGS_MS = 1_500;
+/** The naive host counts as hung this long after it has started: soon where that is expected, late where it must finish. */
+const HANGS_MS = { expected: 1_500, unexpected: 60_000 };
 /** Blocking the event loop this long delays heartbeats. */
 const SLOW_TURN_MS = 60;
 /** The first byte that it prints, once its runtime has started. */
@@ -20,6 +20,8 @@ const BEGUN = 0x0a;
 function naiveSource(does: string, before: string, timeoutMs: number): string {
   return `Deno.stdout.writeSync(new Uint8Array([${BEGUN}]));
 const kept = {};
+// Without the time that this thread has waited for a core.
+const ownMs = () => performance.now() - Deno.readTextFileSync("/proc/thread-self/schedstat").split(" ")[1] / 1e6;
 setInterval(() => undefined, 1_000);
 const exitCodes = { generic: 1, arguments: 2 };
 const count = { asked: 0, denied: 0 };
@@ -60,9 +62,9 @@ try { answer = await plugin.monitor(newCtx(), kept); } catch (thrown) { error = 
 const late = performance.now() - startedMs > ${timeoutMs};
 const outcome = error === undefined ? outcomeOf(answer) : { reason: error[0].message.slice(0, 9e9), code: exitCodes[error[0].code] };
 if (error !== undefined) tell(error[0].stack);
-const turnMs = performance.now();
+const turnMs = ownMs();
 await new Promise((done) => setTimeout(done, 10));
-const slow = performance.now() - turnMs > ${SLOW_TURN_MS};
+const slow = ownMs() - turnMs > ${SLOW_TURN_MS};
 await new Promise((done) => { Promise.resolve().then(done); });
 const names = {};
 names.toString = () => "names";
@@ -76,8 +78,19 @@ Deno.exit(0);
 `;
 }
 
+interface NaiveOptions {
+  /** The body of an earlier call. */
+  readonly before?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly mayHang?: boolean;
+}
+
 /** Runs an attack against the naive host, which is killed if it hangs. */
-export function runNaiveHost(deno: string, does: string, before = "", timeoutMs = 20_000): Promise<NaiveResult> {
+export function runNaiveHost(
+  deno: string,
+  does: string,
+  { before = "", timeoutMs = 120_000, mayHang = false }: NaiveOptions = {},
+): Promise<NaiveResult> {
   const child = spawn(deno, ["run", "-A", "--quiet", "--no-config", "--unstable-unsafe-proto", "-"], {
     stdio: ["pipe", "pipe", "ignore"],
   });
@@ -86,7 +99,7 @@ export function runNaiveHost(deno: string, does: string, before = "", timeoutMs 
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | undefined;
     child.stdout.on("data", (chunk: Buffer) => {
-      timer ??= setTimeout(() => child.kill("SIGKILL"), HANGS_MS);
+      timer ??= setTimeout(() => child.kill("SIGKILL"), mayHang ? HANGS_MS.expected : HANGS_MS.unexpected);
       pieces.push(chunk);
     });
     child.once("close", (code, signal) => {

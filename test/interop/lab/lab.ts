@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { eventually } from "../../eventually.ts";
+import { PROGRAM } from "../../process/process-cluster.ts";
 import type { Scope } from "../../scope.ts";
 import { LAB } from "../fence-harness.ts";
 
@@ -37,7 +38,7 @@ export class Lab {
   }
 
   /** Three nodes that are online, without any resource. They are removed when the scope ends. */
-  static async start(scope: Scope, manager: Manager): Promise<Lab> {
+  static async start(scope: Scope, manager: Manager, upOptions: readonly string[] = UP_OPTIONS[manager]): Promise<Lab> {
     const parent = mkdtempSync("/tmp/systole-lab-");
     const lab = new Lab(manager, join(parent, "lab"));
     scope.after(async () => {
@@ -45,7 +46,7 @@ export class Lab {
       rmSync(parent, { recursive: true, force: true });
     });
     chmodSync(parent, 0o755);
-    await lab.control("up", `${NODES.length}`, ...UP_OPTIONS[manager]);
+    await lab.control("up", `${NODES.length}`, ...upOptions);
     await lab.sh("client", "ip address add 10.77.0.254/24 dev br0");
     await lab.rejoin();
     return lab;
@@ -94,7 +95,13 @@ export class Lab {
   }
 
   async #run([program = "", ...words]: readonly string[]): Promise<Outcome> {
-    const env = { PATH: process.env["PATH"], HOME: this.directory, LAB_DIR: this.directory, LC_ALL: "C.UTF-8" };
+    const env = {
+      PATH: process.env["PATH"],
+      HOME: this.directory,
+      LAB_DIR: this.directory,
+      LAB_BUILD: dirname(PROGRAM),
+      LC_ALL: "C.UTF-8",
+    };
     const child = spawn(program, words, { env, stdio: ["ignore", "pipe", "pipe"], timeout: COMMAND_TIMEOUT_MS });
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
     return { code: child.exitCode, out, err };

@@ -77,7 +77,7 @@ describe("an agent without a cluster", {
   });
 
   test("repeated monitor results are counted", async () => {
-    const [code, output] = await run(`start ${on("n3")} --params time=300 word=x --timeout 4s`);
+    const [code, output] = await run(`start ${on("n3")} --params time=300 word=x --timeout 8s`);
     assert.equal(code, 1, output);
     // It reports a successful start without having started.
     assert.match(

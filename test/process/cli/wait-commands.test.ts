@@ -80,8 +80,8 @@ function waitingCommands(command: Command, path: readonly string[] = []): string
   return waits ? [path.join(" "), ...below] : below;
 }
 
-test("each command that has --wait has a case", () => {
-  assert.deepEqual(waitingCommands(createProgram(SILENT)).sort(), Object.keys(CASES).sort());
+test("each command that has --wait has a case", async () => {
+  assert.deepEqual(waitingCommands(await createProgram(SILENT)).sort(), Object.keys(CASES).sort());
 });
 
 describe("with --wait, exit code 1 and the failed operation", { concurrency: 8 }, () => {

@@ -1,8 +1,6 @@
 // Creates, extends and stops a real cluster on loopback through the client library.
 
 import assert from "node:assert/strict";
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,15 +12,8 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { listMembers, removeMember, rotateKey } from "../../../runtime/client/members.ts";
 import { createSession } from "../../../runtime/client/session.ts";
 import { findProcesses, signalProcess } from "../../../runtime/os/processes/find.ts";
+import { freePort } from "../../free-port.ts";
 import { PROGRAM } from "../process-cluster.ts";
-
-async function freePort(): Promise<number> {
-  const socket = createSocket("udp4").bind(0, "127.0.0.1");
-  await once(socket, "listening");
-  const { port } = socket.address();
-  socket.close();
-  return port;
-}
 
 test("init, join, key rotation and cluster stop", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-setup-"));

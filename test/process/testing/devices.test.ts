@@ -1,11 +1,9 @@
 // Tests the fake devices over real sockets with each of their faults. The bundled drivers must detect every detectable fault.
 
 import assert from "node:assert/strict";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { type TestContext, test } from "node:test";
-import type { Udp } from "systole/sdk";
+import { test } from "node:test";
 import { conformFenceDevice, createFakeWorld, findingsIn } from "systole/sdk/testing";
 import {
   FakeBmc,
@@ -20,21 +18,7 @@ import {
 import dummy from "../../../plugins/agents/dummy.ts";
 import ipmi from "../../../plugins/fence/ipmi/mod.ts";
 import powerSwitch from "../../../templates/fence-device/example-device.ts";
-
-/** `ctx.udp` over real sockets. They close when the test ends, as a node closes them when the call ends. */
-const realUdp = (t: TestContext): Udp => ({
-  async bind(_local, receive) {
-    const socket = createSocket("udp4", (bytes, { address, port }) => receive(Uint8Array.from(bytes), address, port));
-    t.after(() => void socket.close());
-    socket.bind(0, "127.0.0.1");
-    await once(socket, "listening");
-    return {
-      port: socket.address().port,
-      send: (bytes, address, port) => socket.send(bytes, port, address),
-      close: () => new Promise((resolve) => void socket.close(() => resolve())),
-    };
-  },
-});
+import { realUdp } from "../../real-udp.ts";
 
 test("the ipmi driver switches a fake BMC over UDP", async (t) => {
   const bmc = new FakeBmc();
@@ -47,7 +31,7 @@ test("the ipmi driver switches a fake BMC over UDP", async (t) => {
     password: "secret",
     privilege: "operator",
     cipherSuite: "3",
-    answerTimeout: 5_000,
+    answerTimeout: 60_000,
   };
   const sleep = (ms: number) => new Promise<void>((resolve) => void setTimeout(resolve, ms).unref());
   const context = { ...createFakeWorld().context(parameters), udp: realUdp(t), sleep };

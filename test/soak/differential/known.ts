@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { formatCall, variablesOf } from "./facts.ts";
-import { withLostPostStops } from "./races.ts";
+import { withLostNotifications } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import type { Sequence } from "./sequence.ts";
 
@@ -104,8 +104,8 @@ export function expectationsOf({ observations }: Recording, { steps }: Sequence)
       calls = withoutRestartsBeforeMoves(calls);
       classes.push("no restart during a cleanup");
     }
-    const completed = withLostPostStops(calls, coordinatorIn(observations[index - 1]));
-    if (completed.length > calls.length) classes.push("post-stop lost with the coordinator");
+    const completed = withLostNotifications(calls, coordinatorIn(observations[index - 1]));
+    if (completed.length > calls.length) classes.push("notifications lost with the coordinator");
     return { ...observation, calls: completed, classes };
   });
 }

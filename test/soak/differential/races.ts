@@ -23,17 +23,30 @@ function lastFailure(cib: Element, node: string, resource: string): Element["att
   return childNamed(historyOf(cib, node.slice(1), resource), "lrm_rsc_op", `${resource}_last_failure_0`)?.attributes;
 }
 
-/** Pacemaker's coordinator dies of its own fence before the post-notification. Its successor finds the node fenced, and plans none. */
-export function withLostPostStops(calls: readonly Call[], coordinator: string | undefined): readonly Call[] {
+/** The notifications about a fenced instance, in order. Only a promoted one has the first two. */
+const AFTER_FENCE = [
+  { type: "pre", operation: "demote", key: "demote" },
+  { type: "post", operation: "demote", key: "demoted" },
+  { type: "pre", operation: "stop", key: "stop" },
+  { type: "post", operation: "stop", key: "stonith" },
+] as const;
+
+/** Pacemaker's coordinator dies of its own fence after the first notification. Its successor finds the node fenced, and plans none of the others. */
+export function withLostNotifications(calls: readonly Call[], coordinator: string | undefined): readonly Call[] {
   if (!calls.some(({ resource, node }) => resource === "fence" && node === coordinator)) return calls;
-  const post = { [`${NOTIFY}type`]: "post", [`${NOTIFY}key_type`]: "post", [`${NOTIFY}key_operation`]: "stonith" };
+  const positionOf = (call: Call): number =>
+    call.node !== coordinator && words(call.variables[`${NOTIFY}stop_uname`]).join() === coordinator
+      ? AFTER_FENCE.findIndex(({ type, operation }) => formatCall(call) === `${type}-${operation}`)
+      : -1;
   return calls.flatMap((call, at) => {
-    const isLost =
-      formatCall(call) === "pre-stop" &&
-      call.node !== coordinator &&
-      words(call.variables[`${NOTIFY}stop_uname`]).join() === coordinator &&
-      !calls.slice(at).some((later) => isSameInstance(later, call) && formatCall(later) === "post-stop");
-    return isLost ? [call, { ...call, variables: { ...call.variables, ...post } }] : [call];
+    const isLast = !calls.slice(at + 1).some((later) => isSameInstance(later, call) && positionOf(later) >= 0);
+    if (positionOf(call) < 0 || !isLast) return [call];
+    const lost = AFTER_FENCE.slice(positionOf(call) + 1).map(({ type, operation, key }) => {
+      const names = { [`${NOTIFY}type`]: type, [`${NOTIFY}operation`]: operation };
+      const keys = { [`${NOTIFY}key_type`]: type, [`${NOTIFY}key_operation`]: key };
+      return { ...call, variables: { ...call.variables, ...names, ...keys } };
+    });
+    return [call, ...lost];
   });
 }
 

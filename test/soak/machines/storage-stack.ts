@@ -32,11 +32,14 @@ nodelist {
 ${nodes.map(({ name, address }, at) => `node {\nname: ${name}\nnodeid: ${2 - at}\nring0_addr: ${address}\n}`).join("\n")}
 }`;
 
-/** The book's settings, with the handlers for DRBD 8.4, which Debian's kernel has. */
+/**
+ * The book's settings, with the handlers for DRBD 8.4, which Debian's kernel has. The resync runs at a fixed high rate: in emulated guests, DRBD's
+ * dynamic controller throttles it to a crawl.
+ */
 const DRBD_FENCING = `global { usage-count no; }
 common {
   net { allow-two-primaries yes; }
-  disk { fencing resource-and-stonith; }
+  disk { fencing resource-and-stonith; c-plan-ahead 0; resync-rate 100M; c-min-rate 0; }
   handlers {
     fence-peer "/usr/lib/drbd/crm-fence-peer.sh";
     after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";

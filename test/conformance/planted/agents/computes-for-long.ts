@@ -23,7 +23,7 @@ export default defineResourceAgent({
     const { code } = await run("serverctl", ["status"], { allowFailure: true });
     if (code !== 0) await run("serverctl", ["start"]);
     // By this thread's CPU time: a count of turns is over too soon on a fast machine, and the clock on a busy one.
-    for (const endMs = cpuTimeMs() + 400; cpuTimeMs() < endMs; );
+    for (const endMs = cpuTimeMs() + 1_500; cpuTimeMs() < endMs; );
   },
   async stop({ run }) {
     const { code } = await run("serverctl", ["status"], { allowFailure: true });
