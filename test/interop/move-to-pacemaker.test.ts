@@ -13,6 +13,10 @@ import { LAB, missing } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;
 
+/** `crm_resource --wait` would wait for an hour. */
+const COMMAND_TIMEOUT = "180s";
+const STATE = "crm_mon -1rfA; crm_simulate -LR; tail -n 60 /var/log/pacemaker/pacemaker.log";
+
 function primitive(id: string, provider: string, type: string, parameters: Record<string, string>): string {
   const monitor = `<operations><op id="${id}-op" name="monitor" interval="60s" timeout="60s"/></operations>`;
   const set = `<instance_attributes id="${id}-i">${pairs(id, parameters)}</instance_attributes>`;
@@ -50,19 +54,21 @@ test("services keep running while Pacemaker takes over", { skip }, async (t) => 
     const prelude = `cd ${directory}; systole() { ${process.execPath} ${PROGRAM} "$@"; }`;
     // The nodes share this machine's /var/lib.
     const own = script.replaceAll("/var/lib/systole", join(directory, node));
-    return ["exec", node, "bash", "-ec", `${prelude}\n${own}`];
+    return ["bash", "-ec", `${prelude}\n${own}`];
   };
-  const attempt = (node: string, script: string) => spawnSync(lab, shell(node, script), { env, encoding: "utf8" });
+  const attempt = (node: string, script: string) =>
+    spawnSync(lab, ["exec", node, "timeout", COMMAND_TIMEOUT, ...shell(node, script)], { env, encoding: "utf8" });
   const on = (node: string, script: string): string => {
     const { status, stdout, stderr } = attempt(node, script);
-    assert.equal(status, 0, `${script}: ${stderr}${stdout}`);
+    if (status !== 0) assert.fail(`${script}: exit code ${status}: ${stderr}${stdout}\n${attempt(node, STATE).stdout}`);
     return stdout;
   };
   const until = (script: string, pattern: RegExp) => {
     const state = () => attempt("n1", script).stdout;
     return eventually(() => pattern.test(state()), `${script} shows ${pattern}`, { state });
   };
-  const start = (node: string, script: string) => spawn(lab, shell(node, script), { env, stdio: "ignore" });
+  const start = (node: string, script: string) =>
+    spawn(lab, ["exec", node, ...shell(node, script)], { env, stdio: "ignore" });
   t.after(() => {
     assert.equal(spawnSync(lab, ["down"], { env }).status, 0);
     rmSync(directory, { recursive: true, force: true });
