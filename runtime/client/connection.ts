@@ -74,6 +74,8 @@ function connectError(path: string, error: Error): SystoleError {
         `No node is running here: there is no control socket at ${path}. Start one with "systole node CONFIG", or name its socket with --socket.`,
       );
     case "ECONNREFUSED":
+      // Linux also refuses a connection to a file that is not a socket.
+      if (statOf(path)?.isSocket() === false) return notSocketError(path);
       return new SystoleError(
         "not-running",
         `No node is running here: the control socket ${path} is a leftover of one that died. Start it with "systole node CONFIG".`,
@@ -82,10 +84,14 @@ function connectError(path: string, error: Error): SystoleError {
     case "EPERM":
       return new SystoleError("socket-permission", formatPermissionError(path));
     case "ENOTSOCK":
-      return new SystoleError("not-running", `${path} is not a socket. Name the node's control socket with --socket.`);
+      return notSocketError(path);
     default:
       return new SystoleError("not-running", `The control socket ${path} cannot be opened: ${errorText(error)}.`);
   }
+}
+
+function notSocketError(path: string): SystoleError {
+  return new SystoleError("not-running", `${path} is not a socket. Name the node's control socket with --socket.`);
 }
 
 function formatPermissionError(path: string): string {

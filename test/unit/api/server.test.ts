@@ -257,6 +257,9 @@ test("a subscriber that does not read loses events, learns how many, and uses bo
 
 test("a client reports why it cannot connect", async (t) => {
   await assert.rejects(connectApi(join(directory, "none.sock")), coded("not-running", /systole node/));
+  const file = join(directory, "regular-file");
+  writeFileSync(file, "");
+  await assert.rejects(connectApi(file), coded("not-running", /is not a socket/));
   const { path, server } = await serve(t);
   const client = await connectApi(path);
   const waiting = client.call("request", { request: fence });
