@@ -21,7 +21,8 @@ export interface Talk {
   readonly seconds: number;
 }
 
-process.on("disconnect", () => process.exit());
+// process.exit() would stop the network thread in a callback of Corosync's library, which aborts with a stack trace.
+process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 const { start, seconds } = await new Promise<Talk>((resolve) => process.once("message", resolve));
 const networkThread = new Worker(NETWORK_THREAD, { workerData: start, execArgv: [] });
 const post = (message: ToNetwork): void => networkThread.postMessage(message);

@@ -15,7 +15,7 @@ import { readComparisons } from "../comparison.ts";
 import { describeCommit, describeMachine, machineBusy, machineMissing, PROJECT } from "./machine.ts";
 import { ratioChart, ratioTable } from "./ratios.ts";
 import { runStep } from "./run-step.ts";
-import { BUDGET_SECONDS, LEFT_OUT, STEPS, type Step } from "./steps.ts";
+import { LEFT_OUT, STEPS, type Step } from "./steps.ts";
 
 const OPTIONS = {
   into: { type: "string" },
@@ -92,7 +92,7 @@ function chooseSteps(only: string | undefined, options: string | undefined): Ste
   });
 }
 
-/** Continues after a failure, and then sets the exit code. On a slow machine, the last benchmarks are left for a second command. */
+/** Continues after a failure, and then sets the exit code. */
 export async function benchAll(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({ args: [...args], options: OPTIONS });
   const steps = chooseSteps(values.only, values.options);
@@ -114,16 +114,14 @@ export async function benchAll(args: readonly string[]): Promise<void> {
   const machine = `${describeMachine()}${busy ? `\nThe machine was not idle: ${busy}.` : ""}`;
   const minutes = steps.reduce((sum, { expectedSeconds }) => sum + expectedSeconds, 0) / 60;
   print(`Date: ${now}Z\nCommit: ${describeCommit()}\n${machine}\nLeft out: ${Object.keys(LEFT_OUT).join("; ")}\n`);
-  print(`About ${Math.min(minutes, BUDGET_SECONDS / 60).toFixed(1)} minutes. The results go to ${directory}\n`);
+  print(`About ${minutes.toFixed(0)} minutes. The results go to ${directory}\n`);
 
   const interruption = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
   const run = { directory, shippedNode, interrupted: interruption.signal, print };
   const undone: string[] = [];
   for (const step of steps) {
-    const fits = values.only !== undefined || process.uptime() + step.expectedSeconds <= BUDGET_SECONDS;
-    if (!fits) print(`\n=== ${step.name}: not run, because it would not end within ${BUDGET_SECONDS / 60} minutes\n`);
-    if (interruption.signal.aborted || !fits || !(await measure(step, run))) undone.push(step.name);
+    if (interruption.signal.aborted || !(await measure(step, run))) undone.push(step.name);
     summarize(directory, machine);
   }
   print(`\n${summarize(directory, machine)}\nThe summary and the chart are in ${directory}\n`);

@@ -1,5 +1,4 @@
-// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first: the last ones run only if the others have left
-// enough of the budget.
+// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first.
 
 export interface Step {
   readonly name: string;
@@ -12,19 +11,17 @@ export interface Step {
   readonly isOnShippedNode?: boolean;
 }
 
-export const BUDGET_SECONDS = 24 * 60;
-
 export const STEPS: readonly Step[] = [
-  { name: "takeover", options: "", expectedSeconds: 240, compares: true },
-  { name: "live", options: "", expectedSeconds: 420, compares: true },
-  { name: "footprint", options: "", expectedSeconds: 150, compares: true, isOnShippedNode: true },
-  { name: "commands", options: "", expectedSeconds: 42, compares: true, isOnShippedNode: true },
+  { name: "takeover", options: "", expectedSeconds: 190, compares: true },
+  { name: "live", options: "", expectedSeconds: 550, compares: true },
+  { name: "footprint", options: "", expectedSeconds: 170, compares: true, isOnShippedNode: true },
+  { name: "commands", options: "", expectedSeconds: 95, compares: true, isOnShippedNode: true },
   { name: "postgresql", options: "--runs 1", expectedSeconds: 150, compares: true },
   { name: "scheduler", options: "--runs 1 --no-growth", expectedSeconds: 85, compares: true },
   { name: "fence", options: "--rounds 10", expectedSeconds: 20, compares: true },
   { name: "agents", options: "--rounds 1", expectedSeconds: 42, compares: true },
   { name: "corosync", options: "--rounds 1 --runs 1", expectedSeconds: 55, compares: true },
-  { name: "failover", options: "--runs 2", expectedSeconds: 30, compares: false },
+  { name: "failover", options: "--runs 2", expectedSeconds: 55, compares: false },
   // Pacemaker's figure there is that of a command, and ours that of a connected client: they give no ratio.
   { name: "cib", options: "--rounds 2 --seconds 1 --alone", expectedSeconds: 25, compares: false },
   { name: "web", options: "--pairs 0", expectedSeconds: 75, compares: false },

@@ -1,10 +1,9 @@
-// The table and the chart of `npm run bench -- all`, and its time budget.
+// The table and the chart of `npm run bench -- all`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SaxesParser } from "saxes";
 import { ratioChart, ratioTable } from "../../bench/all/ratios.ts";
-import { BUDGET_SECONDS, STEPS } from "../../bench/all/steps.ts";
 import type { Comparison } from "../../bench/comparison.ts";
 
 const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}): Comparison => ({
@@ -59,9 +58,4 @@ test("the chart says in words what its bars show, and names stay text", () => {
   assert.ok(texts.includes("<b> & co, compared with Other: 1.5× worse."));
   assert.ok(texts.includes("<b> & co") && texts.includes("1.5× worse"));
   assert.deepEqual(read(ratioChart([])).bars, []);
-});
-
-test("the benchmarks that compare fit the budget, after all that come before them", () => {
-  const needed = STEPS.slice(0, STEPS.findLastIndex(({ compares }) => compares) + 1);
-  assert.ok(needed.reduce((sum, { expectedSeconds }) => sum + expectedSeconds, 0) <= BUDGET_SECONDS);
 });
