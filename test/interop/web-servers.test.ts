@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -52,6 +52,28 @@ describe("web servers under their agents", { skip }, () => {
   after(async () => {
     await agents?.close();
     rmSync(directory, { recursive: true, force: true });
+  });
+
+  test("the workers of a killed nginx master get no time to drain", async (t) => {
+    const port = await freePort();
+    const [configuration, pidFile] = [join(directory, "orphans.conf"), join(directory, "orphans.pid")];
+    writeFileSync(
+      configuration,
+      `pid ${pidFile}; error_log ${directory}/error.log; events {}
+http { access_log off; client_header_timeout 1h; server { listen 127.0.0.1:${port}; return 200; } }`,
+    );
+    const parameters = { configuration, url: `http://127.0.0.1:${port}/`, finishWithin: "1h" };
+    const resource = agents.resource("nginx", parameters, "orphans");
+    await resource.does("start");
+    const client = connect(port, "127.0.0.1").on("error", () => {});
+    t.after(() => client.destroy());
+    // The response to the first request shows that a worker has the second, which never ends.
+    client.write("GET / HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\n");
+    await once(client, "data");
+    process.kill(Number(readFileSync(pidFile, "utf8")), "SIGKILL");
+    await eventually(async () => (await resource.state()) !== "running", "the monitor fails");
+    await resource.does("stop");
+    await assert.rejects(fetchPage(port), { code: "ECONNREFUSED" });
   });
 
   for (const [name, configure] of Object.entries(SERVERS)) {

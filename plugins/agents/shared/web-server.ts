@@ -87,9 +87,10 @@ export async function startServer({ daemon, params, state }: Service, args: read
   await daemon.start(params.program, args);
 }
 
-/** Lets open connections drain first. */
+/** Lets open connections drain first, unless the master has died: the service is then down until this stop has ended. */
 export async function stopServer({ daemon, params }: Service, signal: string): Promise<void> {
-  await daemon.stop({ signal, to: "leader", graceMs: params.finishWithin });
+  const { identity } = await daemon.adopt();
+  await daemon.stop({ signal, to: "leader", graceMs: identity === undefined ? 0 : params.finishWithin });
 }
 
 /** The error for a configuration that fails the server's own check. */
