@@ -35,7 +35,7 @@ async function sendRequest({ params, sleep, spawn }: Deps, { local }: Address): 
     if (signal === "SIGINT") continue;
     return `arping failed: ${(await readText(arping.stderr)).trim() || (signal ?? `exit code ${code}`)}`;
   }
-  return "arping did not start in time";
+  return "arping did not respond in time";
 }
 
 /** Sends `count` requests per address, spread over `withinMs`. Resolves when every arping has exited, with the reason if a request was not sent. */
@@ -54,5 +54,7 @@ export async function announceVersion4(
     sent.push(turn.then(() => sendRequest(deps, address)).catch((error) => startProblem("arping", error)));
   }
   const problem = (await Promise.all(sent)).find((one) => one !== undefined);
-  return problem && `${problem}. It needs arping of iputils (Debian: iputils-arping)`;
+  return (
+    problem && `${problem}. Announcements need the arping of iputils (Debian: iputils-arping), with permission to send`
+  );
 }
