@@ -54,7 +54,7 @@ describe("web servers under their agents", { skip }, () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test("the workers of a killed nginx master get no time to drain", async (t) => {
+  test("the workers of a killed nginx master get no time to drain", { timeout: 120_000 }, async (t) => {
     const port = await freePort();
     const [configuration, pidFile] = [join(directory, "orphans.conf"), join(directory, "orphans.pid")];
     writeFileSync(
@@ -72,7 +72,8 @@ http { access_log off; client_header_timeout 1h; server { listen 127.0.0.1:${por
     await once(client, "data");
     process.kill(Number(readFileSync(pidFile, "utf8")), "SIGKILL");
     await eventually(async () => (await resource.state()) !== "running", "the monitor fails");
-    await resource.does("stop");
+    // The grace period ends before the stop's timeout, so both must be longer than the test's.
+    await resource.does("stop", { timeoutMs: 3_600_000 });
     await assert.rejects(fetchPage(port), { code: "ECONNREFUSED" });
   });
 
