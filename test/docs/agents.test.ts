@@ -21,7 +21,7 @@ for (const [name, manifest] of agents) {
     const own = text.includes(BEGIN) ? text.slice(0, text.indexOf(BEGIN)) : `${text.trimEnd()}\n\n`;
     const wanted = `${own}${agentReference(manifest)}`;
     if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, wanted);
-    assert.equal(readFileSync(file, "utf8"), wanted, 'write it anew with "npm run golden -- --rewrite"');
+    assert.equal(readFileSync(file, "utf8"), wanted, 'regenerate it with "npm run golden -- --rewrite"');
   });
 
   test(`the examples of ${path} can run`, async () => {

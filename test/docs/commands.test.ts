@@ -11,5 +11,5 @@ test("the page has every command, option and exit code of the program", async ()
   const page = await commandsPage();
   const file = join(ROOT, "docs/commands.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
-  assert.equal(readFileSync(file, "utf8"), page, 'write it anew with "npm run golden -- --rewrite"');
+  assert.equal(readFileSync(file, "utf8"), page, 'regenerate it with "npm run golden -- --rewrite"');
 });

@@ -18,7 +18,7 @@ import { ROOT } from "./pages.ts";
 test("the page has every option", () => {
   const file = join(ROOT, "docs/options.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, optionsPage());
-  assert.equal(readFileSync(file, "utf8"), optionsPage(), 'write it anew with "npm run golden -- --rewrite"');
+  assert.equal(readFileSync(file, "utf8"), optionsPage(), 'regenerate it with "npm run golden -- --rewrite"');
 });
 
 /** The effective settings when one property is set. */

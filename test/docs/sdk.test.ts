@@ -13,7 +13,7 @@ const page = sdkPage();
 test("the reference is up to date", () => {
   const file = join(ROOT, "docs/sdk.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
-  assert.equal(readFileSync(file, "utf8"), page, 'write it anew with "npm run golden -- --rewrite"');
+  assert.equal(readFileSync(file, "utf8"), page, 'regenerate it with "npm run golden -- --rewrite"');
 });
 
 test("it has every value that the SDK exports", () => {

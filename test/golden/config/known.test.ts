@@ -25,5 +25,5 @@ async function bundled(kind: "resource-agent" | "fence-device"): Promise<NamedAg
 test("systole/config knows the agents and devices of the release", async () => {
   const text = `${OPENING}${knownText(await bundled("resource-agent"), await bundled("fence-device"))}`;
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(FILE, text);
-  assert.equal(readFileSync(FILE, "utf8"), text, 'write it anew with "npm run golden -- --rewrite"');
+  assert.equal(readFileSync(FILE, "utf8"), text, 'regenerate it with "npm run golden -- --rewrite"');
 });
