@@ -29,7 +29,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "
 const DUPLICATE_PACKAGE = "deno";
 
 /** The project files that are installed besides the npm packages. */
-const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
+const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md", "NOTICE"];
 
 /** Our source maps, the code caches of the Node.js that ran the build, and libraries for another libc. */
 const UNUSED = /^dist\/.*\.(map|cache)$|\/musl_\w+\//;
@@ -94,6 +94,7 @@ async function assemble(tree: string): Promise<void> {
   }
   await putManual(tree);
   put(tree, "usr/share/doc/systole/copyright", join(OWN, "debian/copyright"));
+  put(tree, "usr/share/doc/systole/NOTICE", join(ROOT, "NOTICE"));
   const notices = licences(ROOT, bundled, readFileSync(node.licence, "utf8"));
   put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });
   put(tree, "usr/share/lintian/overrides/systole", join(OWN, "debian/lintian-overrides"));

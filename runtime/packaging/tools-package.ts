@@ -52,6 +52,7 @@ export function toolsPackage(version: string, dist: string): DebianPackage {
       putTools(tree, dist);
       put(tree, SETTINGS, join(SOURCES, "defaults"));
       put(tree, `usr/share/doc/${NAME}/copyright`, join(SOURCES, "copyright"));
+      put(tree, `usr/share/doc/${NAME}/NOTICE`, join(import.meta.dirname, "../../NOTICE"));
       put(tree, "DEBIAN/triggers", join(SOURCES, "triggers"));
       for (const script of ["postinst", "prerm"]) put(tree, `DEBIAN/${script}`, join(SOURCES, script), 0o755);
     },

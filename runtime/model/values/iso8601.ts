@@ -39,7 +39,10 @@ function instantOfClock(clockSeconds: number, zone: ZoneOffset): number {
   return [before, after].find((instant) => instant + zone(instant) * 60 === clockSeconds) ?? before;
 }
 
-/** Days from 1970-01-01 to a date of the Gregorian calendar (months may run over). */
+/**
+ * Days from 1970-01-01 to a date of the Gregorian calendar (months may run over).
+ * The formula is Howard Hinnant's `days_from_civil`.
+ */
 export function daysFromDate(year: number, month: number, day: number): number {
   const shifted = month <= 2 ? year - 1 : year;
   const era = Math.floor(shifted / 400);
@@ -49,6 +52,7 @@ export function daysFromDate(year: number, month: number, day: number): number {
   return era * 146_097 + dayOfEra - 719_468;
 }
 
+/** The inverse of `daysFromDate`. The formula is Howard Hinnant's `civil_from_days`. */
 export function dateFromDays(days: number): { year: number; month: number; day: number } {
   const shifted = days + 719_468;
   const era = Math.floor(shifted / 146_097);
