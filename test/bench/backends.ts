@@ -13,7 +13,7 @@ import { loadConfig } from "../../runtime/node/config/config.ts";
 import { readKeyFile } from "../../runtime/node/config/key.ts";
 import { networkStart } from "../../runtime/node/network/worker-settings.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { type ClusterNode, ProcessCluster, processesOf } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, processesOf } from "../lab/cluster.ts";
 import type { Talk } from "./backends-talker.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
@@ -31,7 +31,7 @@ const DEFAULT_SECONDS = 5;
 
 /** Three nodes on a backend. */
 interface Testbed {
-  readonly field: ProcessCluster;
+  readonly field: Cluster;
   /** Command prefix that runs a program in the node's namespaces. */
   enter(node: ClusterNode): readonly string[];
   /** Parent process of the backend's daemons on that node. */
@@ -48,7 +48,7 @@ interface Figures {
 }
 
 async function onNetworks(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<Testbed> {
-  const cluster = await ProcessCluster.create(t, { networks: true, config: { detectionTimeoutMs: 1_000, ...config } });
+  const cluster = await Cluster.create(t, { networks: true, config: { detectionTimeoutMs: 1_000, ...config } });
   return {
     field: cluster,
     enter: ({ id }) => cluster.networks?.enter(id) ?? [],
@@ -70,7 +70,7 @@ async function onHeartbeat(t: TestContext): Promise<Testbed> {
 async function onCorosync(t: TestContext): Promise<Testbed> {
   const lab = new CorosyncLab(3, "--no-pacemaker");
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000 };
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config,
   });

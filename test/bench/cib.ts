@@ -14,7 +14,7 @@ import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
 import { changeParams } from "../../runtime/protocol/control/change-check.ts";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";

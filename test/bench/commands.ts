@@ -10,7 +10,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { missing } from "../interop/fence-harness.ts";
-import { configuration, PROGRAM } from "../process/process-cluster.ts";
+import { configuration, PROGRAM } from "../lab/cluster.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { dummies } from "./live-pacemaker.ts";

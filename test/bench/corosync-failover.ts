@@ -7,7 +7,7 @@ import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab } from "../interop/corosync-lab.ts";
-import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 
@@ -76,7 +76,7 @@ export async function benchCorosyncFailover(runs: number): Promise<void> {
   await test("failover on corosync daemons", async (t) => {
     const lab = new CorosyncLab(3, "--token", `${TOKEN_MS}`, "--token-coefficient", "0");
     const config = { transport: { name: "corosync" }, detectionTimeoutMs: TOKEN_MS };
-    const cluster = await ProcessCluster.create(t, {
+    const cluster = await Cluster.create(t, {
       machines: (node, command) => [...lab.enter(node.name), ...command],
       config,
     });

@@ -8,8 +8,8 @@ import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
-import { networksMissing } from "../process/networks.ts";
-import { configuration, type ProcessCluster } from "../process/process-cluster.ts";
+import { type Cluster, configuration } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
 import { numberOption, numbersOption } from "./options.ts";
 import { type Member, raisePriority, withCluster } from "./with-field.ts";
@@ -28,11 +28,7 @@ interface Counted extends Trial {
   falseAlarms: number;
 }
 
-async function prepare(
-  cluster: ProcessCluster,
-  members: readonly [Member, ...Member[]],
-  trial: Trial,
-): Promise<Counted> {
+async function prepare(cluster: Cluster, members: readonly [Member, ...Member[]], trial: Trial): Promise<Counted> {
   const counted = { ...trial, falseAlarms: 0 };
   const text = configuration(cluster, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
   await change(members[0].client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");

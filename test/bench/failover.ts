@@ -1,7 +1,7 @@
 // Measures and breaks down the downtime of the demo's web address after its node fails.
 
 import { spawnSync } from "node:child_process";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 

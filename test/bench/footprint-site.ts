@@ -6,7 +6,7 @@ import { basename, dirname, join } from "node:path";
 import { eventually } from "../eventually.ts";
 import { LAB } from "../interop/fence-harness.ts";
 import { Lab, type Manager, NODES } from "../interop/lab/lab.ts";
-import { pairs } from "../process/process-cluster.ts";
+import { pairs } from "../lab/cluster.ts";
 import type { Scope } from "../scope.ts";
 import type { Machine } from "./footprint-usage.ts";
 

@@ -7,7 +7,7 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
-import { configuration, type ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { type Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { reportComparison } from "./comparison.ts";
 import { percentile } from "./figures.ts";
 import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
@@ -69,7 +69,7 @@ async function follow(phase: Phase, resources: number, limitMs: number): Promise
 
 /** Returns the seconds until all resources ran. */
 async function measure(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   members: readonly [Member, ...Member[]],
   { resources, limitMs, stops }: { readonly resources: number; readonly limitMs: number; readonly stops: boolean },
 ): Promise<number> {

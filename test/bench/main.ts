@@ -2,7 +2,7 @@
 // machine shows as spread between minimum and maximum.
 
 import { existsSync } from "node:fs";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { runInPairs } from "./against.ts";
 import { numberOption, textOption } from "./options.ts";
 

@@ -13,7 +13,7 @@ import { type Connection, connectApi } from "../../runtime/client/connection.ts"
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { threadMs } from "./processes.ts";

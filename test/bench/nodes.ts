@@ -11,10 +11,10 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { bundle, compress, createMessageCodec } from "../../runtime/protocol/codec-message.ts";
-import { networksMissing } from "../process/networks.ts";
-import { configuration, type ProcessCluster } from "../process/process-cluster.ts";
+import { type Cluster, configuration } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { MembershipNet } from "../sim/membership-net.ts";
-import { Cluster, property } from "../unit/kernel/cluster.ts";
+import { property, Cluster as SimulatedCluster } from "../unit/kernel/cluster.ts";
 import { changesPerSecond, WRITERS } from "./cib.ts";
 import { numberOption, numbersOption } from "./options.ts";
 import { type Member, raisePriority, withCluster } from "./with-field.ts";
@@ -38,7 +38,7 @@ function sentBytes(members: readonly Member[]): number {
 }
 
 async function measure(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   members: readonly [Member, ...Member[]],
   phaseSeconds: number,
 ): Promise<string> {
@@ -88,7 +88,7 @@ function simulate(nodes: number): string {
 
 /** Simulates only the kernels, on one core, with a disk latency of 1 ms. Messages to the same peer within 1 ms are batched. */
 function simulateChanges(nodes: number): string {
-  const cluster = new Cluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
+  const cluster = new SimulatedCluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
   cluster.view([...cluster.nodes.keys()]);
   cluster.run(20);
   const batches = new Map<string, KernelMessage[]>();

@@ -9,7 +9,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
-import { makeNetworks } from "../process/networks.ts";
+import { makeNetworks } from "../lab/network.ts";
 import { initCapsule } from "../soak/chaos/capsule.ts";
 import { configure, prepareNodes, waitWhile, whyNotTogether } from "../soak/chaos/cluster.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";

@@ -4,7 +4,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LINKS } from "../process/networks.ts";
+import { LINKS } from "../lab/network.ts";
 import type { Agents } from "../soak/chaos/services.ts";
 
 const USER = "hacluster";

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { capsuleMissing, runInCapsule } from "../soak/chaos/capsule.ts";
 import { textOption } from "./options.ts";
 

@@ -7,7 +7,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve.ts";
-import { configuration, dummy, type ProcessCluster, pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { type Cluster, configuration, dummy, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { type Member, raisePriority, withCluster } from "./with-field.ts";
@@ -31,7 +31,7 @@ function eventsUntil({ client }: Member, code: string, act: () => Promise<void>)
   });
 }
 
-function withBmc(cluster: ProcessCluster, victim: string, { address, port }: ServedDevice): string {
+function withBmc(cluster: Cluster, victim: string, { address, port }: ServedDevice): string {
   const login = { username: "admin", password: "secret", cipherSuite: "3" };
   const parameters = pairs("bmc", {
     addresses: address,
@@ -48,7 +48,7 @@ function withBmc(cluster: ProcessCluster, victim: string, { address, port }: Ser
 
 /** Returns the milliseconds of each step. */
 async function measure(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   members: readonly Member[],
   who: string,
   quietMs: number,

@@ -4,7 +4,7 @@ import { connectApi } from "../../runtime/client/connection.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
 import { type Lab, NODES } from "../interop/lab/lab.ts";
-import { pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { pairs, WAIT_MS } from "../lab/cluster.ts";
 import type { Scope } from "../scope.ts";
 import { BMC, type Bmc, PORT, startBmc, startMachines, VICTIM, VIRTUAL_IP } from "./takeover-lab.ts";
 

@@ -7,7 +7,7 @@ import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
 import { missing } from "../interop/agent-harness.ts";
 import { missing as labMissing } from "../interop/fence-harness.ts";
-import { networksMissing } from "../process/networks.ts";
+import { networksMissing } from "../lab/network.ts";
 import { type Scope, withScope } from "../scope.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";

@@ -12,7 +12,7 @@ import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, PROGRAM, type ProcessCluster } from "../process/process-cluster.ts";
+import { type Cluster, configuration, PROGRAM } from "../lab/cluster.ts";
 import { chromiumMissing, launchBrowser, openTab } from "../process/web/browser.ts";
 import { median } from "./figures.ts";
 import { dummies } from "./live-pacemaker.ts";
@@ -28,7 +28,7 @@ const POLL_MS = 500;
 const TIMEOUT_MS = 90_000;
 
 interface Lab {
-  readonly cluster: ProcessCluster;
+  readonly cluster: Cluster;
   readonly coordinator: Member;
   readonly victim: Member["node"];
   readonly resources: number;

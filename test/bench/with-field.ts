@@ -2,7 +2,7 @@
 
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
-import { type ClusterNode, ProcessCluster, type ProcessClusterOptions, WAIT_MS } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, type ClusterOptions, WAIT_MS } from "../lab/cluster.ts";
 
 /** A node, and a connection to it. */
 export interface Member {
@@ -20,12 +20,12 @@ export function raisePriority(): void {
 
 /** Measures once all nodes are in one view. The coordinator is the first of the members. */
 export async function withCluster<Result>(
-  options: ProcessClusterOptions,
-  measure: (cluster: ProcessCluster, members: readonly [Member, ...Member[]]) => Promise<Result>,
+  options: ClusterOptions,
+  measure: (cluster: Cluster, members: readonly [Member, ...Member[]]) => Promise<Result>,
 ): Promise<Result> {
   const ends: (() => unknown)[] = [];
   try {
-    const cluster = await ProcessCluster.create({ after: (end) => ends.push(end) }, options);
+    const cluster = await Cluster.create({ after: (end) => ends.push(end) }, options);
     for (const node of cluster.nodes) cluster.start(node);
     await cluster.together(...cluster.nodes);
     const coordinator = cluster.watch.reports()[0]?.report.standing?.coordinator;

@@ -1,8 +1,8 @@
 // Switches a running cluster between backends, with real daemons. Each service keeps its process, and no node is fenced.
 
 import { test } from "node:test";
+import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { begin, changeBackend } from "../process/change-backend.ts";
-import { type ClusterNode, ProcessCluster } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
@@ -15,7 +15,7 @@ test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: 
     name,
     links: [{ address, port: PORT }],
   }));
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     prefix: "ts",
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config: { nodes, transport: { name: "heartbeat", parameters: lab.files("n1") } },
@@ -31,7 +31,7 @@ test("switches from udp to corosync and back", { skip: corosyncMissing() }, asyn
   t.after(() => lab.remove());
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `10.77.0.${id}`, port: PORT }] }));
   const machines = (node: ClusterNode, command: readonly string[]) => [...lab.enter(node.name), ...command];
-  const cluster = await ProcessCluster.create(t, { machines, config: { nodes } });
+  const cluster = await Cluster.create(t, { machines, config: { nodes } });
   await begin(cluster);
   await changeBackend(cluster, () => ({ transport: { name: "corosync" }, detectionTimeoutMs: 5_000 }));
   await changeBackend(cluster, () => ({}));

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
-import { configuration, ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-harness.ts";
 
@@ -55,7 +55,7 @@ test("a real quorum device lets one of two nodes continue, and losing the device
     ...lab.enter(node.name),
     ...command,
   ];
-  const cluster = await ProcessCluster.create(t, { nodes: 2, machines, config });
+  const cluster = await Cluster.create(t, { nodes: 2, machines, config });
   t.after(() => lab.remove());
   lab.signalDaemon(WITNESS, "KILL");
   startWitness(lab);

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 import { Client } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
@@ -20,7 +20,7 @@ test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
     ...lab.enter(node.name),
     ...command,
   ];
-  const cluster = await ProcessCluster.create(t, { nodes: 1, machines, config });
+  const cluster = await Cluster.create(t, { nodes: 1, machines, config });
   const stranger = new Client(lab.enter("n2"));
   t.after(() => {
     stranger.end();

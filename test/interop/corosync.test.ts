@@ -8,14 +8,14 @@ import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 import { Client, RealDaemons } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
 /** A failure mode of a node, and the repair that it needs besides a restart. */
 interface Loss {
   readonly what: string;
-  lose(cluster: ProcessCluster, lab: CorosyncLab, victim: ClusterNode): Promise<void> | void;
+  lose(cluster: Cluster, lab: CorosyncLab, victim: ClusterNode): Promise<void> | void;
   mend?(lab: CorosyncLab, victim: ClusterNode): void;
   /** Expected error of a node that is started before the repair. */
   readonly refusal?: RegExp;
@@ -54,7 +54,7 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
   const lab = new CorosyncLab(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
   // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this machine is.
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config,
   });
@@ -116,7 +116,7 @@ test("with Corosync's default timeouts, a machine failure blocks messages for se
   skip: corosyncMissing(),
 }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker");
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     machines: (node, command) => [...lab.enter(node.name), ...command],
   });
   t.after(() => lab.remove());

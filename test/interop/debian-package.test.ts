@@ -11,15 +11,8 @@ import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
 import { ROOT, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { networksMissing } from "../process/networks.ts";
-import {
-  type ClusterNode,
-  configuration,
-  dummy,
-  ProcessCluster,
-  pairs,
-  processesOf,
-} from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
@@ -63,7 +56,7 @@ const toolsOf = (directory: string, version: string) => join(directory, `systole
 /** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
   const machines = new SystemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
-  const field = await ProcessCluster.create(t, { networks: true, machines: machines.command });
+  const field = await Cluster.create(t, { networks: true, machines: machines.command });
   t.after(() => machines.remove());
   for (const node of field.nodes) field.start(node);
   const [one, two, three] = field.nodes;
@@ -72,7 +65,7 @@ async function begin(t: TestContext) {
   return { field, one, two, three, run };
 }
 
-function cluster(field: ProcessCluster, home: ClusterNode): string {
+function cluster(field: Cluster, home: ClusterNode): string {
   const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: field.directory })}</instance_attributes></primitive>`;
   const constraints = `<rsc_location id="home" rsc="app" node="${home.name}" score="50"/>`;
   return configuration(field, { fencing, resources: dummy("app"), constraints });

@@ -12,7 +12,7 @@ import { after, test } from "node:test";
 import { queryCib } from "../../runtime/client/session.ts";
 import { constraintsOf } from "../../runtime/model/cib/sections.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, PROGRAM, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, PROGRAM, pairs } from "../lab/cluster.ts";
 
 const CONSTRAINT = "drbd-fence-by-handler-r0-mirror";
 const work = mkdtempSync(join(tmpdir(), "systole-drbd-"));
@@ -83,7 +83,7 @@ function handler(node: ClusterNode, { peer, disk = "UpToDate", isSynced }: Call)
 test("DRBD's fence-peer handlers", { skip: unpackHandlers() }, async (t) => {
   for (const [path, text] of Object.entries(STUBS)) writeScript(path, `#!/bin/sh\n${text}\n`);
   const config = { agentFolders: [join(work, "agents")], detectionTimeoutMs: 4_000 };
-  const cluster = await ProcessCluster.create(t, { config });
+  const cluster = await Cluster.create(t, { config });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

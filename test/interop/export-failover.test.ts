@@ -7,7 +7,7 @@ import { chmodSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-harness.ts";
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { LAB, missing } from "./fence-harness.ts";
 
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;

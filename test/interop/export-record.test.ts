@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-harness.ts";
 

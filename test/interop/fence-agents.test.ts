@@ -7,7 +7,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe-installed.ts";
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";
-import { pairs } from "../process/process-cluster.ts";
+import { pairs } from "../lab/cluster.ts";
 import { inPrivateNetwork } from "./private-network.ts";
 
 const DIRECTORY = "/usr/sbin";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, WAIT_MS } from "../process/process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 import { enterMachine } from "./enter-machine.ts";
 import { LAB, missing } from "./fence-harness.ts";
 

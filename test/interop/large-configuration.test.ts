@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { configuration, ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
@@ -12,7 +12,7 @@ const LEAST_BYTES = 2 ** 20;
 const ATTRIBUTES = 350;
 const ATTRIBUTE_BYTES = 750;
 
-async function carryLargeConfiguration(cluster: ProcessCluster): Promise<void> {
+async function carryLargeConfiguration(cluster: Cluster): Promise<void> {
   const [first, second, third] = cluster.nodes;
   assert.ok(first && second && third);
   const large = Object.fromEntries(
@@ -45,7 +45,7 @@ test("1 MB over corosync", { skip: corosyncMissing() }, async (t) => {
   t.after(() => lab.remove());
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000, mainSilenceMs: 30_000 };
   await carryLargeConfiguration(
-    await ProcessCluster.create(t, { config, machines: (node, command) => [...lab.enter(node.name), ...command] }),
+    await Cluster.create(t, { config, machines: (node, command) => [...lab.enter(node.name), ...command] }),
   );
 });
 
@@ -57,7 +57,7 @@ test("1 MB over heartbeat, beside a real daemon", { skip: heartbeatMissing() }, 
     links: [{ address, port: 694 }],
   }));
   const transport = { name: "heartbeat", parameters: lab.files("n1") };
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     prefix: "ts",
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config: { nodes: links, transport, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 },

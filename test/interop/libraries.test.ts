@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
 import { missing } from "./agent-harness.ts";
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
@@ -102,7 +102,7 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
 inPrivateNetwork("npm libraries in a cluster", { skip }, () => {
   test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
     const all = await services(t);
-    const cluster = await ProcessCluster.create(t, {
+    const cluster = await Cluster.create(t, {
       config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } },
     });
     const [first, second] = [cluster.node("n1"), cluster.node("n2")];

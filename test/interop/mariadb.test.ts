@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LINKS } from "../process/networks.ts";
-import type { ProcessCluster } from "../process/process-cluster.ts";
+import type { Cluster } from "../lab/cluster.ts";
+import { LINKS } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { agentsMissing, begin, first, inside, perNode, promotable, promoted } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
@@ -22,7 +22,7 @@ CREATE DATABASE shop; CREATE TABLE shop.colours (name VARCHAR(20) PRIMARY KEY);
 SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;`;
 
 /** Creates one database and copies it to each node, as an administrator would. Its first changes are in the binary log, where the agent compares positions. */
-function makeDatabases(cluster: ProcessCluster): (node: string) => string {
+function makeDatabases(cluster: Cluster): (node: string) => string {
   chmodSync(cluster.directory, 0o711);
   const home = join(cluster.directory, "mariadb");
   const directory = (node: string): string => join(home, node);
@@ -51,7 +51,7 @@ for node in ${cluster.nodes
   return directory;
 }
 
-function databases(cluster: ProcessCluster): string {
+function databases(cluster: Cluster): string {
   const directory = makeDatabases(cluster);
   const own = perNode(cluster, "sql", (node) => ({
     binary: "/usr/sbin/mariadbd",
@@ -71,7 +71,7 @@ function databases(cluster: ProcessCluster): string {
 }
 
 /** Connects or disconnects all links of a node at once. */
-function plug(cluster: ProcessCluster, node: string, plugged: boolean): void {
+function plug(cluster: Cluster, node: string, plugged: boolean): void {
   for (const link of LINKS.keys()) cluster.networks?.cable(cluster.node(node).id, link, plugged);
 }
 

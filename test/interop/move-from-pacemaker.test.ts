@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs } from "../process/process-cluster.ts";
+import { PROGRAM, pairs } from "../lab/cluster.ts";
 import { LAB, missing } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;

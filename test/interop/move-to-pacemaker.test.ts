@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs } from "../process/process-cluster.ts";
+import { PROGRAM, pairs } from "../lab/cluster.ts";
 import { LAB, missing } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;

@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { LINKS } from "../process/networks.ts";
-import { type ProcessCluster, processesOf } from "../process/process-cluster.ts";
+import { type Cluster, processesOf } from "../lab/cluster.ts";
+import { LINKS } from "../lab/network.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive, promotable, promoted } from "./ocf-cluster.ts";
 
 const SERVICE_ADDRESS = `${LINKS[0]}100`;
@@ -19,7 +19,7 @@ function missing(program: string): string | false {
 
 describe("OCF agents", { skip }, () => {
   test("a Dummy runs on one node, and after the node's death on another", async (t) => {
-    const state = (cluster: ProcessCluster, node: string): string => join(cluster.directory, `${node}.state`);
+    const state = (cluster: Cluster, node: string): string => join(cluster.directory, `${node}.state`);
     const cluster = await begin(t, (of) =>
       primitive(
         "app",
@@ -82,7 +82,7 @@ describe("OCF agents", { skip }, () => {
   }, async (t) => {
     const cluster = await begin(t, redis);
     // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other processes' limits.
-    const end = (of: ProcessCluster, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
+    const end = (of: Cluster, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
     try {
       const before = await promoted(cluster, first(cluster), "store");
       const query = (node: string, ...words: readonly string[]) => inside(cluster, node, "redis-cli", ...words).trim();
@@ -131,7 +131,7 @@ describe("OCF agents", { skip }, () => {
   });
 });
 
-function webGroup(cluster: ProcessCluster): string {
+function webGroup(cluster: Cluster): string {
   const directory = join(cluster.directory, "www");
   mkdirSync(directory);
   const config = (node: string): string => join(cluster.directory, `${node}.conf`);
@@ -160,7 +160,7 @@ function webGroup(cluster: ProcessCluster): string {
   return `<group id="site">${members.join("")}</group>`;
 }
 
-function redis(cluster: ProcessCluster): string {
+function redis(cluster: Cluster): string {
   chmodSync(cluster.directory, 0o711);
   const user = spawnSync("id", ["-u", "redis"], { encoding: "utf8" }).stdout.trim();
   const directory = (node: string): string => join(cluster.directory, `redis-${node}`);
@@ -186,7 +186,7 @@ function postgresDirectory(): string {
 }
 
 /** Creates one empty database and copies it to each node, as an administrator would. */
-function postgres(cluster: ProcessCluster): string {
+function postgres(cluster: Cluster): string {
   const programs = postgresDirectory();
   chmodSync(cluster.directory, 0o711);
   const home = join(cluster.directory, "postgres");

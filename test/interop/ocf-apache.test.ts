@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LINKS } from "../process/networks.ts";
-import { type ProcessCluster, processesOf } from "../process/process-cluster.ts";
+import { type Cluster, processesOf } from "../lab/cluster.ts";
+import { LINKS } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
@@ -13,7 +13,7 @@ import { pollUntil } from "./replicated.ts";
 const ADDRESS = `${LINKS[0]}100`;
 const MODULES = ["mpm_event", "authz_core", "status"];
 
-function site(cluster: ProcessCluster): string {
+function site(cluster: Cluster): string {
   chmodSync(cluster.directory, 0o711);
   const directory = (node: string): string => join(cluster.directory, `web-${node}`);
   for (const { name } of cluster.nodes) {

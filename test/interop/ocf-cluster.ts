@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { given } from "../../runtime/kernel/objects.ts";
-import { LINKS, networksMissing } from "../process/networks.ts";
-import { type ClusterNode, configuration, ProcessCluster, pairs, processesOf } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, pairs, processesOf } from "../lab/cluster.ts";
+import { LINKS, networksMissing } from "../lab/network.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
 
@@ -21,7 +21,7 @@ export function agentsMissing(...agents: readonly string[]): string | false {
 export type Values = Readonly<Record<string, string>>;
 
 /** Selects parameters per node by a rule. All nodes share one machine, so each needs its own files. */
-export function perNode(cluster: ProcessCluster, id: string, values: (node: string) => Values): string {
+export function perNode(cluster: Cluster, id: string, values: (node: string) => Values): string {
   return cluster.nodes
     .map(({ name }) => {
       const own = `${id}-${name}`;
@@ -62,12 +62,12 @@ export interface OcfClusterOptions {
 /** Starts nodes with these resources and waits for one view. The resources' prerequisites are created before any node starts. */
 export async function begin(
   t: TestContext,
-  resources: (cluster: ProcessCluster) => string,
+  resources: (cluster: Cluster) => string,
   besides: OcfClusterOptions = {},
-): Promise<ProcessCluster> {
+): Promise<Cluster> {
   const { nodes, ...wanted } = besides;
   // Databases load the machine heavily. A node that is a second late must not be fenced.
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     networks: true,
     config: { detectionTimeoutMs: 3000 },
     ...given({ nodes }),
@@ -81,18 +81,18 @@ export async function begin(
 }
 
 /** A directory whose files override /etc for the node. It is removed when the test ends. */
-export function etcOf(cluster: ProcessCluster, { id }: ClusterNode): string {
+export function etcOf(cluster: Cluster, { id }: ClusterNode): string {
   return join("/etc/netns", cluster.networks?.enter(id).at(-1) ?? "");
 }
 
 /** The /proc directory of the node's process. `mounts` and `root` show the node's private mounts and its view of the files. */
-export async function procDirectory(cluster: ProcessCluster, node: string): Promise<string> {
+export async function procDirectory(cluster: Cluster, node: string): Promise<string> {
   const [pid] = await processesOf(cluster, cluster.node(node), cluster.node(node).configPath);
   return `/proc/${pid}`;
 }
 
 /** Gives each namespace a hosts file, because databases address their primary by node name. */
-function nameNodes(t: TestContext, cluster: ProcessCluster): void {
+function nameNodes(t: TestContext, cluster: Cluster): void {
   const hosts = cluster.nodes.map(({ id, name }) => `${LINKS[0]}${id} ${name}\n`).join("");
   for (const node of cluster.nodes) {
     const directory = etcOf(cluster, node);
@@ -102,21 +102,21 @@ function nameNodes(t: TestContext, cluster: ProcessCluster): void {
   }
 }
 
-export function first(cluster: ProcessCluster, without?: string): ClusterNode {
+export function first(cluster: Cluster, without?: string): ClusterNode {
   const found = cluster.nodes.find(({ name }) => name !== without);
   assert.ok(found);
   return found;
 }
 
 /** Runs a program in a node's network namespace and returns its output. */
-export function inside(cluster: ProcessCluster, node: string, ...words: readonly string[]): string {
+export function inside(cluster: Cluster, node: string, ...words: readonly string[]): string {
   const [program = "", ...rest] = [...(cluster.networks?.enter(cluster.node(node).id) ?? []), ...words];
   return spawnSync(program, rest, { encoding: "utf8", timeout: 10_000 }).stdout;
 }
 
 /** The location of a primitive's promoted instance according to `node`, once the cluster is idle. */
 export async function promoted(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   node: ClusterNode,
   id: string,
   wanted: (on: string) => boolean = () => true,

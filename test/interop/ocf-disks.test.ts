@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { LINKS } from "../process/networks.ts";
-import { allowed, type ProcessCluster } from "../process/process-cluster.ts";
+import { allowed, type Cluster } from "../lab/cluster.ts";
+import { LINKS } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, procDirectory } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
@@ -27,7 +27,7 @@ function attach(t: TestContext, image: string): string {
 }
 
 /** A disk with one page, exported to clients. Each node has its own export list at the usual path. */
-function nfsServer(t: TestContext, cluster: ProcessCluster): string {
+function nfsServer(t: TestContext, cluster: Cluster): string {
   const [image, pages] = [join(cluster.directory, "disk.img"), join(cluster.directory, "pages")];
   mkdirSync(join(pages, "data"), { recursive: true });
   writeFileSync(join(pages, "data/page"), "written before");
@@ -104,7 +104,7 @@ test("a disk moves with its mount options and its exports: on request, and when 
 });
 
 /** A volume group for one node, whose LVM sees this disk and no other. */
-function volumeGroup(t: TestContext, cluster: ProcessCluster, name: string): string {
+function volumeGroup(t: TestContext, cluster: Cluster, name: string): string {
   const image = join(cluster.directory, "disk.img");
   run("truncate", "--size", "64M", image);
   const device = attach(t, image);

@@ -8,7 +8,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { PROGRAM } from "../process/process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { missing } from "./agent-harness.ts";
 import { privateMountsMissing } from "./private-mounts.ts";
 

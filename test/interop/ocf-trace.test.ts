@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { agentsMissing, first, primitive } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
@@ -26,7 +26,7 @@ function operations(directory: string): string[] {
 test("an agent is traced as a whole, or in one operation, also while its service runs", {
   skip: agentsMissing("heartbeat/Dummy"),
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const node = first(cluster);
   cluster.start(node);
   await cluster.together(node);

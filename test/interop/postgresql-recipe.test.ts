@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../process/process-cluster.ts";
+import type { ClusterNode } from "../lab/cluster.ts";
 import { missing } from "./agent-harness.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 import { promotedOn } from "./replicated.ts";

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { networksMissing } from "../process/networks.ts";
-import { type ClusterNode, configuration, PROGRAM, ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { releaseMissing, unpackRelease } from "./release.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
@@ -50,8 +50,8 @@ const skip = networksMissing() ?? missing ?? false;
 const count = "SELECT count(*) FROM patients";
 
 /** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
-async function replicating(t: TestContext, program: (cluster: ProcessCluster) => string) {
-  const cluster = await ProcessCluster.create(t, { networks: true });
+async function replicating(t: TestContext, program: (cluster: Cluster) => string) {
+  const cluster = await Cluster.create(t, { networks: true });
   const directory = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   chmodSync(directory, 0o755);

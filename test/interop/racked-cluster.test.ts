@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { FencingRecord } from "../../runtime/model/status/schema.ts";
 import { freePort } from "../free-port.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs } from "../lab/cluster.ts";
 import { LAB, missing } from "./fence-harness.ts";
 
 const POLL_INTERVAL_MS = 20;
@@ -25,14 +25,14 @@ type BmcBehaviour = keyof typeof BMC_TIMEOUTS;
 
 /** The devices of the rack. */
 class Rack {
-  readonly #cluster: ProcessCluster;
+  readonly #cluster: Cluster;
   readonly #directory: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #bmcPort: number;
   /** Powered-off nodes, each with a promise that resolves when its last process is dead. */
   readonly #dark = new Map<string, Promise<void>>();
 
-  constructor(t: TestContext, cluster: ProcessCluster, bmcPort: number) {
+  constructor(t: TestContext, cluster: Cluster, bmcPort: number) {
     this.#cluster = cluster;
     this.#bmcPort = bmcPort;
     // Not in the test cluster's directory, which is removed before the simulators stop.
@@ -83,7 +83,7 @@ class Rack {
   }
 }
 
-function fencingOf(cluster: ProcessCluster, bmcPort: number, rackPort: number, behaviour: BmcBehaviour): string {
+function fencingOf(cluster: Cluster, bmcPort: number, rackPort: number, behaviour: BmcBehaviour): string {
   const device = (id: string, type: string, values: Readonly<Record<string, string>>) =>
     `<primitive id="${id}" class="stonith" type="systole:${type}"><instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes></primitive>`;
   const addresses = cluster.nodes.map(({ id }) => `127.0.0.${10 + id}`);
@@ -117,7 +117,7 @@ const skip = missing({ python3: "python3", snmpd: "snmpd" });
 test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, misreports or has no power", {
   skip,
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const [bmcPort, rackPort] = [await freePort(), await freePort()];

@@ -14,17 +14,17 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { readPage } from "../docs/pages.ts";
-import { networksMissing } from "../process/networks.ts";
 import {
   allowed,
+  Cluster,
   type ClusterNode,
+  type ClusterOptions,
   type CommandResult,
   configuration,
   PROGRAM,
-  ProcessCluster,
-  type ProcessClusterOptions,
   WAIT_MS,
-} from "../process/process-cluster.ts";
+} from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import type { Scope } from "../scope.ts";
 
 const RECIPE_NOTE = /^recipe, on (every|one) node$/;
@@ -49,7 +49,7 @@ export function recipesMissing(): string | false {
 
 /** A running cluster with a fence device and no other resource. */
 export interface RecipeCluster {
-  readonly field: ProcessCluster;
+  readonly field: Cluster;
   /** Runs the recipe of a page, such as docs/agents/nginx.md. Every command must succeed. `adapt` may change each block. */
   follow(page: string, adapt?: (script: string) => string): Promise<void>;
   /** Runs a shell script as root on a node, or on the client (192.0.2.254). */
@@ -66,8 +66,8 @@ export interface RecipeCluster {
 export async function recipeCluster(
   t: Scope,
   nodes = 3,
-  config: ProcessClusterOptions["config"] = {},
-  install = (_field: ProcessCluster) => PROGRAM,
+  config: ClusterOptions["config"] = {},
+  install = (_field: Cluster) => PROGRAM,
 ): Promise<RecipeCluster> {
   const cluster = await recipeMachines(t, nodes, config);
   const { field } = cluster;
@@ -82,12 +82,12 @@ export async function recipeCluster(
 export async function recipeMachines(
   t: Scope,
   nodes = 3,
-  config: ProcessClusterOptions["config"] = {},
+  config: ClusterOptions["config"] = {},
 ): Promise<RecipeCluster> {
   const entries = new Map<ClusterNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
   const machines = (node: ClusterNode, command: readonly string[]) => [...enter(node), ...command];
-  const cluster = await ProcessCluster.create(t, { nodes, networks: true, machines, config });
+  const cluster = await Cluster.create(t, { nodes, networks: true, machines, config });
   entries.set("client", ["ip", "netns", "exec", addServiceNetwork(cluster)]);
   for (const node of cluster.nodes) entries.set(node, await startMachine(t, cluster, node));
   const path = `${writePrograms(cluster)}:${process.env["PATH"]}`;
@@ -124,7 +124,7 @@ export async function recipeMachines(
 }
 
 /** Gives each node its eth0. Returns the namespace of the switch, which is also the client. */
-function addServiceNetwork(cluster: ProcessCluster): string {
+function addServiceNetwork(cluster: Cluster): string {
   const namespaceOf = (id: number): string => cluster.networks?.enter(id).at(-1) ?? "";
   const hub = namespaceOf(1).replace(/-n1$/, "-hub");
   const ip = (namespace: string, ...lines: readonly string[]) =>
@@ -143,7 +143,7 @@ function addServiceNetwork(cluster: ProcessCluster): string {
 }
 
 /** Starts a process that holds the node's namespaces until the test ends. Returns the command prefix that enters them. */
-async function startMachine(t: Scope, cluster: ProcessCluster, node: ClusterNode): Promise<readonly string[]> {
+async function startMachine(t: Scope, cluster: Cluster, node: ClusterNode): Promise<readonly string[]> {
   const layers = join(node.directory, "layers");
   mkdirSync(layers);
   const [program = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
@@ -156,7 +156,7 @@ async function startMachine(t: Scope, cluster: ProcessCluster, node: ClusterNode
   return ["nsenter", "--target", String(holder.pid), "--mount", "--net", "--wd=/", "--"];
 }
 
-function writePrograms(cluster: ProcessCluster): string {
+function writePrograms(cluster: Cluster): string {
   const directory = join(cluster.directory, "bin");
   mkdirSync(directory);
   const programs = { systole: `exec "${process.execPath}" "${PROGRAM}" "$@"`, "apt-get": "", systemctl: "" };

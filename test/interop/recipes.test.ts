@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../process/process-cluster.ts";
+import type { ClusterNode } from "../lab/cluster.ts";
 import { missing } from "./agent-harness.ts";
 import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
 

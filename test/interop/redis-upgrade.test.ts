@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { networksMissing } from "../process/networks.ts";
-import { type ClusterNode, configuration, ProcessCluster } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
@@ -17,7 +17,7 @@ const skip =
   (networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }));
 
 test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const directory = join(cluster.directory, "earlier");
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);

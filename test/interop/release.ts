@@ -3,14 +3,14 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { ProcessCluster } from "../process/process-cluster.ts";
+import type { Cluster } from "../lab/cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
 export const releaseMissing = !existsSync(ARCHIVE) && `missing: ${ARCHIVE}`;
 
 /** Returns its program. */
-export function unpackRelease(cluster: ProcessCluster): string {
+export function unpackRelease(cluster: Cluster): string {
   const directory = join(cluster.directory, "earlier");
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);

@@ -11,14 +11,7 @@ import { test } from "node:test";
 import { connectReadOnly } from "../../runtime/web/feed/node-connection.ts";
 import { answerQuery } from "../../runtime/web/queries/table.ts";
 import { readSnapshot } from "../../runtime/web/snapshot.ts";
-import {
-  type ClusterNode,
-  type CommandResult,
-  configuration,
-  PROGRAM,
-  ProcessCluster,
-  WAIT_MS,
-} from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, type CommandResult, configuration, PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);
@@ -65,7 +58,7 @@ const SINCE_5EE2072 = [
   "report report.tar.gz",
 ];
 
-function unpack(cluster: ProcessCluster, release: string): string {
+function unpack(cluster: Cluster, release: string): string {
   const directory = join(cluster.directory, release);
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", archiveOf(release), "-C", directory]);
@@ -90,7 +83,7 @@ async function allSucceed(program: string, node: ClusterNode, lines: readonly st
 }
 
 /** A cluster of one node of that build, with a running resource and an installed OCF agent. */
-async function startedNode(cluster: ProcessCluster, program: string, release: string): Promise<ClusterNode> {
+async function startedNode(cluster: Cluster, program: string, release: string): Promise<ClusterNode> {
   const node = cluster.node("n1");
   if (program === PROGRAM || release !== "ebed24a") {
     mkdirSync(join(cluster.directory, "agents/trial"), { recursive: true });
@@ -125,7 +118,7 @@ for (const release of ["ebed24a", "5ee2072"]) {
   const lines = release === "ebed24a" ? COMMON : [...COMMON, ...SINCE_5EE2072];
 
   test(`the commands of ${release} work against a node of this release`, needing(release), async (t) => {
-    const cluster = await ProcessCluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
+    const cluster = await Cluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
     const [old, node] = [unpack(cluster, release), await startedNode(cluster, PROGRAM, release)];
     await allSucceed(old, node, lines);
     assert.match((await run(old, node, "resource why app --json")).out, /"placements":\[\{"resource":"app"/);
@@ -138,7 +131,7 @@ for (const release of ["ebed24a", "5ee2072"]) {
   });
 
   test(`the commands of this release work against a node of ${release}`, needing(release), async (t) => {
-    const cluster = await ProcessCluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
+    const cluster = await Cluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
     const node = await startedNode(cluster, unpack(cluster, release), release);
     await allSucceed(PROGRAM, node, lines);
     if (release === "ebed24a") await refusesWhatItCannotDo(cluster, node);
@@ -161,7 +154,7 @@ async function servesTheConsole(node: ClusterNode): Promise<void> {
   }
 }
 
-async function refusesWhatItCannotDo(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
+async function refusesWhatItCannotDo(cluster: Cluster, node: ClusterNode): Promise<void> {
   const configured = async () => (await cluster.client(node).call("cib-query", { section: "configuration" })).element;
   const before = await configured();
   await assert.rejects(connectReadOnly(node.socketPath), { code: "node-too-old" });

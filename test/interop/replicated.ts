@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, type ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { type Cluster, type ClusterNode, pairs } from "../lab/cluster.ts";
 
 type Values = Readonly<Record<string, string>>;
 
@@ -32,7 +32,7 @@ function activities(resources: readonly ResourceStatus[]): ResourceStatus["activ
 
 /** Waits until the service is promoted on a matching node, runs on `count` nodes, and the cluster is idle. */
 export async function promotedOn(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   witness: ClusterNode,
   count: number,
   wanted: (node: string) => boolean = () => true,
@@ -54,7 +54,7 @@ export async function promotedOn(
 }
 
 /** Runs a client program in a node's network namespace. Returns its output, or undefined if it failed. */
-export function clientOn(cluster: ProcessCluster, node: ClusterNode, ...words: readonly string[]): string | undefined {
+export function clientOn(cluster: Cluster, node: ClusterNode, ...words: readonly string[]): string | undefined {
   const [command = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
   const { status, stdout } = spawnSync(command, [...enter, ...words], { encoding: "utf8", timeout: 20_000 });
   return status === 0 ? stdout.trim() : undefined;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rosterOf } from "../../runtime/model/records/roster.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, PROGRAM } from "../process/process-cluster.ts";
+import { type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";
 import { releaseMissing as skip, unpackRelease } from "./release.ts";
 

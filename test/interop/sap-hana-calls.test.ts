@@ -6,13 +6,13 @@ import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, dummy, PROGRAM, ProcessCluster, pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { Cluster, configuration, dummy, PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { promotable, promoted } from "./ocf-cluster.ts";
 
 const PATH = `${join(dirname(PROGRAM), "cluster-tools")}:${process.env["PATH"]}`;
 
 /** Runs shell commands on a node, for the agent of `resource` or for an operator. A failure is appended to the output. */
-function shellOf(cluster: ProcessCluster, node: string, resource?: string): (script: string) => Promise<string> {
+function shellOf(cluster: Cluster, node: string, resource?: string): (script: string) => Promise<string> {
   const env = { PATH, SYSTOLE_SOCKET: cluster.node(node).socketPath, OCF_RESOURCE_INSTANCE: resource };
   return (script) =>
     new Promise((resolve) => {
@@ -23,7 +23,7 @@ function shellOf(cluster: ProcessCluster, node: string, resource?: string): (scr
 }
 
 test("the cluster tools on a running cluster", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 3 });
+  const cluster = await Cluster.create(t, { nodes: 3 });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const slow = `<instance_attributes id="slow">${pairs("slow", { delay: "1s" })}</instance_attributes>`;
@@ -37,7 +37,7 @@ test("the cluster tools on a running cluster", async (t) => {
   await t.test("a node that does not respond, and its removal", () => silentNode(cluster));
 });
 
-async function agentQueries(cluster: ProcessCluster, primary: string): Promise<void> {
+async function agentQueries(cluster: Cluster, primary: string): Promise<void> {
   const agent = shellOf(cluster, "n2", "hana");
   for (const [call, expected] of [
     ["crm_node -n", /^n2\n$/],
@@ -57,7 +57,7 @@ async function agentQueries(cluster: ProcessCluster, primary: string): Promise<v
     assert.match(await agent(call), expected, call);
 }
 
-async function attributes(cluster: ProcessCluster): Promise<void> {
+async function attributes(cluster: Cluster): Promise<void> {
   const [agent, hook] = [shellOf(cluster, "n2", "other"), shellOf(cluster, "n2")];
   const check = async (write: Promise<string>, query: string, value: string) => {
     assert.equal(await write, "", query);
@@ -87,7 +87,7 @@ async function attributes(cluster: ProcessCluster): Promise<void> {
   assert.equal(await hook(own), "2.2\n");
 }
 
-async function idleAfterWork(cluster: ProcessCluster): Promise<void> {
+async function idleAfterWork(cluster: Cluster): Promise<void> {
   const operator = shellOf(cluster, "n2");
   const wait = 'until crmadmin -S "$(crmadmin -Dq)" | grep -q "S_IDLE.*ok"; do sleep 0.1; done';
   const locate = "crm_resource -W -r app";
@@ -96,7 +96,7 @@ async function idleAfterWork(cluster: ProcessCluster): Promise<void> {
   assert.match(await operator("crm_simulate -sUL"), /^hana:\d promotion score on n1: /m);
 }
 
-async function silentNode(cluster: ProcessCluster): Promise<void> {
+async function silentNode(cluster: Cluster): Promise<void> {
   const coordinator = (await shellOf(cluster, "n1")("crmadmin -Dq")).trim();
   const [victim, other] = cluster.nodes.filter(({ name }) => name !== coordinator);
   assert.ok(victim && other);

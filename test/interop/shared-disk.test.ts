@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { networksMissing } from "../process/networks.ts";
-import { configuration, dummy, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, configuration, dummy, pairs } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const SIZE = 1_048_576;
@@ -45,7 +45,7 @@ test("sbd resets one of two nodes and its service fails over; sbd reads what Sys
   skip: missing(),
 }, async (t) => {
   const disk = makeDisk(t);
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     nodes: 2,
     losesNodes: true,
     machines: true,

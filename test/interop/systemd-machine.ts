@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, symlinkSyn
 import { basename, join } from "node:path";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../process/process-cluster.ts";
+import type { ClusterNode } from "../lab/cluster.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
 /** Targets that systemd itself requires. */

@@ -2,14 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { networksMissing } from "../process/networks.ts";
-import {
-  type ClusterNode,
-  configuration,
-  ProcessCluster,
-  type ProcessClusterOptions,
-  processesOf,
-} from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, type ClusterOptions, configuration, processesOf } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
@@ -37,12 +31,8 @@ CPUSchedulingPriority=10
 WantedBy=multi-user.target
 `;
 
-async function begin(
-  t: TestContext,
-  machines: SystemdMachines,
-  options: ProcessClusterOptions = {},
-): Promise<ProcessCluster> {
-  const cluster = await ProcessCluster.create(t, { networks: true, machines: machines.command, ...options });
+async function begin(t: TestContext, machines: SystemdMachines, options: ClusterOptions = {}): Promise<Cluster> {
+  const cluster = await Cluster.create(t, { networks: true, machines: machines.command, ...options });
   t.after(() => machines.remove());
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);

@@ -5,8 +5,8 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { networksMissing } from "../process/networks.ts";
-import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
@@ -35,7 +35,7 @@ const byAgent = (id: string, unit = `${id}.service`) => agent(id, "systemd-unit"
 /** One machine, whose `share` is to be mounted on `data` as a network file system. */
 async function begin(t: TestContext) {
   const machines = new SystemdMachines();
-  const cluster = await ProcessCluster.create(t, { nodes: 1, networks: true, machines: machines.command });
+  const cluster = await Cluster.create(t, { nodes: 1, networks: true, machines: machines.command });
   t.after(() => machines.remove());
   const node = cluster.node("n1");
   const [share, data] = [join(node.directory, "share"), join(node.directory, "data")];

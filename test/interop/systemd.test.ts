@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { networksMissing } from "../process/networks.ts";
-import { type ClusterNode, configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
@@ -32,9 +32,9 @@ async function begin(
   units: (node: ClusterNode) => Readonly<Record<string, string>>,
   resources: string,
   constraints = "",
-): Promise<{ readonly field: ProcessCluster; readonly machines: SystemdMachines; readonly witness: ClusterNode }> {
+): Promise<{ readonly field: Cluster; readonly machines: SystemdMachines; readonly witness: ClusterNode }> {
   const machines = new SystemdMachines();
-  const cluster = await ProcessCluster.create(t, { networks: true, machines: machines.command });
+  const cluster = await Cluster.create(t, { networks: true, machines: machines.command });
   t.after(() => machines.remove());
   for (const node of cluster.nodes) {
     for (const [name, text] of Object.entries(units(node))) machines.unit(node, name, text);

@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { networksMissing } from "../process/networks.ts";
-import { allowed, configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { allowed, Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil } from "./replicated.ts";
 
@@ -81,7 +81,7 @@ const CONSTRAINTS = `<rsc_location id="site-on-n1" rsc="site" node="n1" score="5
 <rsc_location id="site-connected" rsc="site"><rule id="site-rule" score="-INFINITY" boolean-op="or"><expression id="site-e1" attribute="pingd" operation="not_defined"/><expression id="site-e2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
 
 /** Sets up the external network: an address on the first link's switch, and a web server for http-check. */
-function outside(t: TestContext, cluster: ProcessCluster): readonly string[] {
+function outside(t: TestContext, cluster: Cluster): readonly string[] {
   const [, , , node = ""] = cluster.networks?.enter(1) ?? [];
   const enter = ["netns", "exec", node.replace(/-n1$/, "-hub")];
   run("ip", ...enter, "ip", "address", "add", `${OUTSIDE}/24`, "dev", "br0");
@@ -106,7 +106,7 @@ const lacking = () =>
 test("a web site moves with its disk and address when its node loses the network, or power", {
   skip: lacking(),
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const directory = mkdtempSync(join(tmpdir(), "systole-site-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [one, two, three] = cluster.nodes;

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type ClusterNode, type CommandResult, PROGRAM, ProcessCluster, pairs } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, type CommandResult, PROGRAM, pairs } from "../lab/cluster.ts";
 
 /** IDs that no user or group of this machine has. */
 const [LOOK, CHANGE, ANN] = [54_321, 54_322, 54_001];
@@ -26,8 +26,8 @@ function as(groups: readonly number[], node: ClusterNode, ...words: readonly str
 
 async function begin(
   t: TestContext,
-): Promise<{ readonly field: ProcessCluster; readonly node: ClusterNode; readonly audit: string }> {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+): Promise<{ readonly field: Cluster; readonly node: ClusterNode; readonly audit: string }> {
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   // Otherwise no user can reach the socket.

@@ -12,7 +12,7 @@ import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
 
 const KEY = "a key for signatures";
 
@@ -86,7 +86,7 @@ function bare(id: string, path: string, meta: Readonly<Record<string, string>> =
   return `<alert id="${id}" path="${path}"><meta_attributes id="${id}-m">${pairs(`${id}-m`, meta)}</meta_attributes>${ALL}</alert>`;
 }
 
-async function command(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+async function command(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
   const output = await cluster.systole(node, ...args);
   assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
   return output.out;
@@ -94,7 +94,7 @@ async function command(cluster: ProcessCluster, node: ClusterNode, ...args: read
 
 /** Starts nodes in one view, failing sinks, and a program that logs its alerts. */
 async function begin(t: TestContext, nodes: number) {
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     nodes,
     losesNodes: true,
     config: { plugins: ["../stuck.ts", "../throws.ts"], alertFolders: ["../programs"] },
@@ -116,7 +116,7 @@ async function begin(t: TestContext, nodes: number) {
   return { field: cluster, program, heard: join(cluster.directory, "heard", "log") };
 }
 
-function withAlerts(cluster: ProcessCluster, alerts: string): string {
+function withAlerts(cluster: Cluster, alerts: string): string {
   return configuration(cluster, { resources: dummy("app", "300ms") }).replace(
     "</configuration>",
     `<alerts>${alerts}</alerts></configuration>`,

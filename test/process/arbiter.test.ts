@@ -7,8 +7,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LINKS, networksMissing } from "./networks.ts";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { LINKS, networksMissing } from "../lab/network.ts";
 
 /** The nodes communicate on the first link, and reach the arbiter on the second. */
 const NODES_LINK = 0;
@@ -17,8 +17,8 @@ const ARBITER_PORT = 7800;
 
 /** Runs `systole arbiter` in the third site's namespace until the test ends. */
 async function startArbiter(
-  t: Parameters<typeof ProcessCluster.create>[0],
-  cluster: ProcessCluster,
+  t: Parameters<typeof Cluster.create>[0],
+  cluster: Cluster,
   directory: string,
 ): Promise<void> {
   const [program = "", ...words] = [...(cluster.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
@@ -32,8 +32,8 @@ async function startArbiter(
 }
 
 /** Starts two nodes that use the arbiter. */
-async function begin(t: Parameters<typeof ProcessCluster.create>[0]) {
-  const cluster = await ProcessCluster.create(t, { nodes: 3, networks: true, losesNodes: true });
+async function begin(t: Parameters<typeof Cluster.create>[0]) {
+  const cluster = await Cluster.create(t, { nodes: 3, networks: true, losesNodes: true });
   const directory = join(cluster.directory, "arbiter");
   await startArbiter(t, cluster, directory);
   const token = readFileSync(join(directory, "token"), "utf8").trim();
@@ -52,7 +52,7 @@ async function begin(t: Parameters<typeof ProcessCluster.create>[0]) {
   return { field: cluster, one, two, directory };
 }
 
-const quorumOf = (cluster: ProcessCluster, node: ClusterNode) => cluster.status(node)?.quorum;
+const quorumOf = (cluster: Cluster, node: ClusterNode) => cluster.status(node)?.quorum;
 
 test("one partition continues with the arbiter's vote, and the other never does without its changes", {
   skip: networksMissing() ?? false,

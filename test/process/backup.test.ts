@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, dummy, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration, dummy } from "../lab/cluster.ts";
 
 test("a cluster restored from a backup has the configuration and its history on all nodes", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

@@ -3,20 +3,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { begin, fences, mustRun, services } from "./change-backend.ts";
-import { type ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 /** Networks that the test cluster does not otherwise use. */
 const NEW_NETWORKS = ["127.50.0.", "127.60.0."];
 
 /** The node's configuration for the new backend. */
-function configureNew(cluster: ProcessCluster, node: ClusterNode): void {
+function configureNew(cluster: Cluster, node: ClusterNode): void {
   const links = (id: number) => NEW_NETWORKS.map((network) => ({ address: `${network}${id}`, port: cluster.port }));
   cluster.configure(node, { nodes: cluster.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
 }
 
 /** Waits until the node reports that it is alone and has no quorum. */
-async function alone(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
+async function alone(cluster: Cluster, node: ClusterNode): Promise<void> {
   await cluster.until(`${node.name} is alone without quorum`, (reports) => {
     const quorumState = reports.find((one) => one.node.name === node.name)?.report.standing;
     return quorumState?.primary === false && quorumState.view.members.length === 1 ? true : undefined;
@@ -24,7 +24,7 @@ async function alone(cluster: ProcessCluster, node: ClusterNode): Promise<void> 
 }
 
 /** Stops every node. In maintenance, the services keep running. */
-async function stopAll(cluster: ProcessCluster): Promise<void> {
+async function stopAll(cluster: Cluster): Promise<void> {
   for (const node of cluster.nodes) {
     await mustRun(cluster, node, "stop");
     assert.equal(await cluster.ended(node), 0, cluster.log(node));
@@ -32,7 +32,7 @@ async function stopAll(cluster: ProcessCluster): Promise<void> {
 }
 
 test("a backend change interrupts no service, even if a node is forgotten or late", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const before = await begin(cluster);
@@ -66,7 +66,7 @@ test("a backend change interrupts no service, even if a node is forgotten or lat
 });
 
 test("of two nodes, one is forgotten: both wait, and neither fences the other", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
+  const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
   const before = await begin(cluster);
@@ -89,7 +89,7 @@ test("of two nodes, one is forgotten: both wait, and neither fences the other", 
 });
 
 test("a machine that dies during the change loses only its own services, which start elsewhere after maintenance", async (t) => {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const before = await begin(cluster);

@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { processFacts } from "../../runtime/os/processes/find.ts";
-import { type ClusterNode, configuration, dummy, type ProcessCluster, processesOf } from "./process-cluster.ts";
+import { type Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
 
 /** Runs a command that must succeed, and returns its output. */
-export async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+export async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
   const { code, out, err } = await cluster.systole(node, ...args);
   assert.equal(code, 0, `${args.join(" ")}: ${out}${err}`);
   return out;
 }
 
 /** Every service process on every node, by pid and start time. An equal list means that no process was interrupted. */
-export async function services(cluster: ProcessCluster): Promise<readonly string[]> {
+export async function services(cluster: Cluster): Promise<readonly string[]> {
   const found = await Promise.all(cluster.nodes.map((node) => processesOf(cluster, node, "sleep infinity")));
   return found.map(
     (pids, at) => `${cluster.nodes[at]?.name}: ${pids.map((pid) => `${pid}/${processFacts(pid)?.startTicks}`)}`,
@@ -20,7 +20,7 @@ export async function services(cluster: ProcessCluster): Promise<readonly string
 }
 
 /** One service for each node. */
-function oneEach(cluster: ProcessCluster): string {
+function oneEach(cluster: Cluster): string {
   const home = (name: string) => `<rsc_location id="home-${name}" rsc="app-${name}" node="${name}" score="50"/>`;
   return configuration(cluster, {
     resources: cluster.nodes.map(({ name }) => dummy(`app-${name}`)).join(""),
@@ -29,7 +29,7 @@ function oneEach(cluster: ProcessCluster): string {
 }
 
 /** Starts all nodes with a service on each. Resolves with the processes of the services. */
-export async function begin(cluster: ProcessCluster): Promise<readonly string[]> {
+export async function begin(cluster: Cluster): Promise<readonly string[]> {
   const [one] = cluster.nodes;
   assert.ok(one);
   for (const node of cluster.nodes) cluster.start(node);
@@ -40,13 +40,13 @@ export async function begin(cluster: ProcessCluster): Promise<readonly string[]>
 }
 
 /** The fencing events from index `since` on. */
-export function fences(cluster: ProcessCluster, since: number): readonly string[] {
+export function fences(cluster: Cluster, since: number): readonly string[] {
   return cluster.watch.events.slice(since).flatMap(({ kind, text }) => (kind === "fence" ? [text] : []));
 }
 
 /** Performs all steps. `changes` apply to each node's configuration. Fails if a service process exits or a node is fenced. */
 export async function changeBackend(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   changes: (node: ClusterNode) => Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const [one] = cluster.nodes;

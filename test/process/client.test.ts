@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import type { Progress } from "systole/client";
 import { allPages, ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 const { connect, hasCode }: typeof import("systole/client") = await import(join(ROOT, "dist/client.mjs"));
 const run = promisify(execFile);
@@ -48,7 +48,7 @@ async function compileAndRun(directory: string, source: string, socket: string):
 }
 
 test("a program manages resources through the library alone", async (t) => {
-  const field = await ProcessCluster.create(t);
+  const field = await Cluster.create(t);
   const [one] = field.nodes;
   assert.ok(one);
   for (const node of field.nodes) field.start(node);

@@ -10,8 +10,8 @@ import { promisify } from "node:util";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import { eventually } from "../eventually.ts";
-import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
-import { type CommandResult, PROGRAM } from "./process-cluster.ts";
+import { type CommandResult, PROGRAM } from "../lab/cluster.ts";
+import { LINKS, makeNetworks, networksMissing } from "../lab/network.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
 const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';

@@ -6,12 +6,12 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { SYSTOLE_VERSION } from "../../runtime/kernel/release.ts";
-import { configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
 
 const SERVICES = ["a", "b", "c", "d"];
 
 test("one command stops a cluster, and one starts it with the same placement", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 5000 } });
+  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 5000 } });
   const [n1, n2, n3] = cluster.nodes;
   assert.ok(n1 && n2 && n3);
   for (const node of cluster.nodes) cluster.start(node);

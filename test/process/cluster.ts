@@ -11,7 +11,7 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
-import { PROGRAM } from "./process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 
 /** Generous: only a very busy machine comes near it. */
 export const DEADLINE_MS = 180_000;

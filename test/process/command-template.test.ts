@@ -19,7 +19,7 @@ import { type TestContext, test } from "node:test";
 import { processFacts } from "../../runtime/os/processes/proc.ts";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM } from "./process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 
 const AGENT = join(ROOT, "templates/resource-agent-command/example-service.ts");
 const REDIS = spawnSync("sh", ["-c", "command -v redis-server"], { encoding: "utf8" }).stdout.trim();

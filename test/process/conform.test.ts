@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
-import { PROGRAM } from "./process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 
 function conform(...args: readonly string[]) {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;

@@ -5,17 +5,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../runtime/kernel/cib/element.ts";
 import { activeResources } from "../../runtime/services/controller/status/history.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
 
 const DELAY = `<instance_attributes id="app-parameters">${pairs("app", { delay: "2s" })}</instance_attributes>`;
 
-async function statusSection(cluster: ProcessCluster, node: ClusterNode): Promise<Element> {
+async function statusSection(cluster: Cluster, node: ClusterNode): Promise<Element> {
   return (await cluster.client(node).call("cib-query", { section: "status" })).element;
 }
 
 for (const operation of ["start", "stop"] as const) {
   test(`the coordinator dies while a ${operation} that it asked for is under way`, async (t) => {
-    const cluster = await ProcessCluster.create(t, { losesNodes: true });
+    const cluster = await Cluster.create(t, { losesNodes: true });
     const [one, two, three] = cluster.nodes;
     assert.ok(one && two && three);
     for (const node of cluster.nodes) cluster.start(node);

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
-import { type ClusterNode, configuration, ProcessCluster } from "./process-cluster.ts";
 
 /** Runs where the file `NODE` exists. A start waits while the file `hold` exists. */
 const AGENT = `#!/bin/sh
@@ -24,7 +24,7 @@ const resources = (directory: string): string => `<primitive id="app" class="ocf
 <clone id="copies"><primitive id="copy" class="ocf" provider="systole" type="dummy"/></clone>`;
 
 test("crm_resource on two nodes", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2, config: { detectionTimeoutMs: 10_000 } });
+  const cluster = await Cluster.create(t, { nodes: 2, config: { detectionTimeoutMs: 10_000 } });
   const [agents, marks] = [join(cluster.directory, "resource.d"), join(cluster.directory, "marks")];
   for (const directory of [join(agents, "lab"), marks]) mkdirSync(directory, { recursive: true, mode: 0o755 });
   writeFileSync(join(agents, "lab/marker"), AGENT, { mode: 0o755 });

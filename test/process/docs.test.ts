@@ -14,7 +14,7 @@ import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { statusOfReport } from "../../runtime/client/status-of-report.ts";
 import { allPages, type Block, type Page, ROOT } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
-import { PROGRAM, WAIT_MS } from "./process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const REWRITE = process.env["SYSTOLE_GOLDEN_REWRITE"] === "1";
 /** These commands reflect earlier changes with a delay, so they are retried until their output matches. */

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { networksMissing } from "./networks.ts";
-import { allowed, ProcessCluster } from "./process-cluster.ts";
+import { allowed, Cluster } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 
 const skip = networksMissing() ?? (allowed("ping", "-V") ? false : "missing: ping (Debian: iputils-ping)");
 
@@ -14,7 +14,7 @@ interface Found {
 }
 
 test("problems are reported with the command that fixes them", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 
 const lamp = (summary: string, name = "lamp"): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
@@ -28,7 +28,7 @@ function drop(node: ClusterNode, name: string, text: string): string {
   return file;
 }
 
-function operator(cluster: ProcessCluster) {
+function operator(cluster: Cluster) {
   const run = async (code: number, node: ClusterNode, ...args: string[]): Promise<string> => {
     const output = await cluster.systole(node, ...args);
     assert.equal(output.code, code, `${args.join(" ")}: ${output.out}${output.err}`);
@@ -45,7 +45,7 @@ function operator(cluster: ProcessCluster) {
 }
 
 test("a drop-in waits for approval, is updated only on request, and outlives its file", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 3 });
+  const cluster = await Cluster.create(t, { nodes: 3 });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const { run, states, lock } = operator(cluster);
@@ -111,7 +111,7 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
 });
 
 test("a drop-in that cannot be approved shows the reason, and editor leftovers are ignored", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   const { run, states, lock } = operator(cluster);
@@ -162,7 +162,7 @@ test("a drop-in that cannot be approved shows the reason, and editor leftovers a
 });
 
 test("a node that requires signatures offers a drop-in only with one beside it", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   const { run, states } = operator(cluster);

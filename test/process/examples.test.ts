@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allPages } from "../docs/pages.ts";
-import { networksMissing } from "./networks.ts";
-import { configuration, dummy, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration, dummy } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 
 /** Examples that would not terminate, or would write outside the test's directory. `demo`, `web` and `cluster` have their own tests. */
 const NOT_HERE = /--watch|^systole (demo|web)|^systole new |^systole cluster (init|join|stop)|\/etc\//;
@@ -18,7 +18,7 @@ const USAGE = 64;
 const page = allPages().find(({ path }) => path === "docs/commands.md");
 
 test("every example in the help is a valid command line", { skip: networksMissing() ?? false }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1, networks: true });
+  const cluster = await Cluster.create(t, { nodes: 1, networks: true });
   const [node] = cluster.nodes;
   assert.ok(node);
   cluster.start(node);

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
+import { Cluster, type ClusterNode, configuration, processesOf } from "../lab/cluster.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
-import { type ClusterNode, configuration, ProcessCluster, processesOf } from "./process-cluster.ts";
 
 const on =
   ({ socketPath }: ClusterNode) =>
@@ -14,7 +14,7 @@ const on =
   };
 
 test("stonith_admin and Corosync's tools on three nodes", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 3_000 } });
+  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 3_000 } });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const coordinator = cluster.node(cluster.status(cluster.node("n1"))?.coordinator ?? "");

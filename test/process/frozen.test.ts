@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { configuration, ProcessCluster, processesOf } from "./process-cluster.ts";
+import { Cluster, configuration, processesOf } from "../lab/cluster.ts";
 
 /** Longer than the detection timeout and the main thread's silence limit. */
 const FROZEN_MS = 2_500;
@@ -18,7 +18,7 @@ function withDescendants(pid: number): number[] {
 }
 
 test("nodes that were all frozen and resumed continue undisturbed", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 800 } });
+  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 800 } });
   const [one] = cluster.nodes;
   assert.ok(one);
   for (const node of cluster.nodes) cluster.start(node);

@@ -6,7 +6,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileS
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type CommandResult, configuration, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type CommandResult, configuration, PROGRAM } from "../lab/cluster.ts";
 
 /** `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else does. */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";
@@ -41,8 +41,8 @@ export default defineResourceAgent({
 });
 `;
 
-async function withNative(t: Parameters<typeof ProcessCluster.create>[0]) {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+async function withNative(t: Parameters<typeof Cluster.create>[0]) {
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   const [directory, marks] = [join(cluster.directory, "native"), join(cluster.directory, "marks")];

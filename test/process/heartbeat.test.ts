@@ -3,13 +3,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { networksMissing } from "./networks.ts";
-import { configuration, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 
 const skip = networksMissing() ?? false;
 
 test("nodes on the heartbeat backend alone run a service, and fail over", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const files = { haCf: join(cluster.directory, "ha.cf"), authkeys: join(cluster.directory, "authkeys") };
   const haCf = [
     `udpport ${cluster.port}`,

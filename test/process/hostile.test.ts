@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { allowed, type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
+import { allowed, Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
 const body = (inner: string, options = ""): string =>
   `<configuration><crm_config>${options}</crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${inner}</resources><constraints/></configuration>`;
@@ -59,7 +59,7 @@ const HOSTILE: readonly (readonly [string, string | Buffer, RegExp])[] = [
 ];
 
 test("hostile configurations are refused atomically with element, id and reason, and services keep running", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   cluster.start(node);
@@ -85,7 +85,7 @@ test("a full disk stops only that node, with a message; it does not restart on a
   skip: mount,
 }, async (t) => {
   const disk = mkdtempSync(join(tmpdir(), "systole-disk-"));
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const cluster = await Cluster.create(t, { losesNodes: true });
   t.after(() => {
     spawnSync("umount", ["--lazy", disk]);
     rmSync(disk, { recursive: true });
@@ -131,7 +131,7 @@ test("a full disk stops only that node, with a message; it does not restart on a
   await cluster.together(one, two, three);
 });
 
-function lastLine(cluster: ProcessCluster, node: ClusterNode): string {
+function lastLine(cluster: Cluster, node: ClusterNode): string {
   return cluster.log(node, 1);
 }
 
@@ -154,7 +154,7 @@ for (const [code, args] of [
   ["EROFS", /mounted read-only, so changes cannot be stored\. Mount it writable/],
 ] as const) {
   test(`a disk that says ${code} under a running node takes it out in words; nothing is acknowledged that it has not`, async (t) => {
-    const cluster = await ProcessCluster.create(t, { losesNodes: true });
+    const cluster = await Cluster.create(t, { losesNodes: true });
     const [one, two, three] = cluster.nodes;
     assert.ok(one && two && three);
     const mark = join(cluster.directory, "fails");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 
@@ -20,7 +20,7 @@ function corosyncConf(count: number): string {
 test("nodes start from an imported corosync.conf, and accept the services of a haresources file", {
   skip: existsSync(AGENT) ? false : `missing: ${AGENT}`,
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const source = join(cluster.directory, "corosync.conf");
   writeFileSync(source, corosyncConf(cluster.nodes.length));
   for (const node of cluster.nodes) {

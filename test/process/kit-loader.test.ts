@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
-import { PROGRAM } from "./process-cluster.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 
 const base = mkdtempSync(join(tmpdir(), "systole-kit-loader-"));
 after(() => rmSync(base, { recursive: true, force: true }));

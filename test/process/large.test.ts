@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs } from "../lab/cluster.ts";
 
 test("a large cluster plans in its own thread, and fails over when its coordinator dies", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const victim = cluster.node(cluster.status(cluster.node("n1"))?.coordinator ?? "");

@@ -8,27 +8,27 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
-import { LINKS, networksMissing } from "./networks.ts";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { LINKS, networksMissing } from "../lab/network.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const RELEASES = join(PROJECT, "../shared/compat");
 const noNft = spawnSync("nft", ["--version"]).error !== undefined && "missing: the program nft (Debian: nftables)";
 const skip = networksMissing() ?? noNft;
 
-function runOn(cluster: ProcessCluster, node: ClusterNode, command: string, input = ""): void {
+function runOn(cluster: Cluster, node: ClusterNode, command: string, input = ""): void {
   const [program = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
   execFileSync(program, [...enter, ...command.split(" ")], { input });
 }
 
 /** Drops them before IP reassembly, and without an ICMP message. */
-function dropLargePackets(cluster: ProcessCluster, node: ClusterNode): void {
+function dropLargePackets(cluster: Cluster, node: ClusterNode): void {
   const chain = "chain large { type filter hook prerouting priority -500; meta length > 1280 drop; }";
   runOn(cluster, node, "nft -f -", `table inet mtu { ${chain}\n}\n`);
 }
 
 /** Each node makes an incompressible change of several kB, which must reach the others. */
-async function largeChangesArrive(cluster: ProcessCluster): Promise<void> {
+async function largeChangesArrive(cluster: Cluster): Promise<void> {
   await cluster.together(...cluster.nodes);
   for (const node of cluster.nodes) {
     const value = createHash("shake256", { outputLength: 4_000 }).update(node.name).digest("hex");
@@ -44,7 +44,7 @@ async function largeChangesArrive(cluster: ProcessCluster): Promise<void> {
 test("a node starts without the address of one link, shows the link as down, and uses it later", {
   skip,
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2 });
+  const cluster = await Cluster.create(t, { networks: true, nodes: 2 });
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
   const address = `${LINKS[0]}${two.id}`;
@@ -61,7 +61,7 @@ test("a node starts without the address of one link, shows the link as down, and
 });
 
 test("udp works with a path MTU of 1,280, over IPv6, whose headers are the larger ones", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2 });
+  const cluster = await Cluster.create(t, { networks: true, nodes: 2 });
   const nodes = cluster.nodes.map(({ id, name }) => ({
     id,
     name,
@@ -77,7 +77,7 @@ test("udp works with a path MTU of 1,280, over IPv6, whose headers are the large
 });
 
 test("heartbeat works with a path MTU of 1,280, with the longest names", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2, prefix: "n".repeat(62) });
+  const cluster = await Cluster.create(t, { networks: true, nodes: 2, prefix: "n".repeat(62) });
   const files = { haCf: join(cluster.directory, "ha.cf"), authkeys: join(cluster.directory, "authkeys") };
   const names = cluster.nodes.map(({ name }) => name).join(" ");
   writeFileSync(files.haCf, `udpport ${cluster.port}\nbcast link0 link1\nnode ${names}\n`);
@@ -96,7 +96,7 @@ test("nodes of earlier releases accept the smaller datagrams", {
   skip: skip || (builds.length === 0 && `missing: ${RELEASES}`),
 }, async (t) => {
   const config = { mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
-  const cluster = await ProcessCluster.create(t, { networks: true, nodes: builds.length + 1, config });
+  const cluster = await Cluster.create(t, { networks: true, nodes: builds.length + 1, config });
   for (const [index, node] of cluster.nodes.entries()) {
     // Their own datagrams of 1,400 bytes need IP fragments.
     for (const link of LINKS.keys()) runOn(cluster, node, `ip link set dev link${link} mtu 1280`);

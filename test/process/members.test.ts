@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { mustRun, namesIn, threeOfFour } from "./three-of-four.ts";
 
 /** Asserts that nothing was fenced, restarted or lost since then. */
-function assertUndisturbed(cluster: ProcessCluster, since: number): void {
+function assertUndisturbed(cluster: Cluster, since: number): void {
   const codes = ["node-unclean", "fenced", "fence-begins", "stop", "start"];
   assert.deepEqual(
     cluster.watch.events.slice(since).filter(({ code }) => codes.includes(code)),

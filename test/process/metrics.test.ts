@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
 
 test("a node serves its metrics over HTTP", async (t) => {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const metrics = { address: "127.30.0.1", port: cluster.port };

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, ProcessCluster, pairs } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 
 /** $1: directory, $2: node, $3: memory contents. On a migration request it saves its memory and exits. */
 const MACHINE = `#!/bin/sh
@@ -81,11 +81,11 @@ interface Count {
 
 /** A virtual machine in a three-node cluster. */
 class Lab {
-  readonly field: ProcessCluster;
+  readonly field: Cluster;
   readonly #directory: string;
   readonly #provider: string;
 
-  private constructor(cluster: ProcessCluster, provider: string) {
+  private constructor(cluster: Cluster, provider: string) {
     this.field = cluster;
     this.#directory = join(cluster.directory, "machine");
     this.#provider = provider;
@@ -98,7 +98,7 @@ class Lab {
 
   static async begin(t: TestContext, provider: string, losesNodes = false): Promise<Lab> {
     const config = provider === "systole" ? { plugins: ["../machine.ts"] } : { agentFolders: ["../ocf"] };
-    const lab = new Lab(await ProcessCluster.create(t, { losesNodes, config }), provider);
+    const lab = new Lab(await Cluster.create(t, { losesNodes, config }), provider);
     for (const node of lab.field.nodes) lab.field.start(node);
     await lab.field.together(...lab.field.nodes);
     await lab.prefer("n1");

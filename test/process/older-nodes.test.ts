@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const BUILD = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
@@ -27,7 +27,7 @@ export default defineResourceAgent({
 const skip = existsSync(BUILD) ? false : `missing: ${BUILD}`;
 
 test("a plugin that uses newer members of ctx is refused until the older nodes are gone", { skip }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2 });
+  const cluster = await Cluster.create(t, { nodes: 2 });
   const [fresh, old] = cluster.nodes;
   assert.ok(fresh && old);
   const earlier = join(cluster.directory, "earlier");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
 
 /** A user-written agent whose stop fails while the file `stubborn` exists. */
 const OWN_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -41,11 +41,11 @@ const parameters = (id: string, values: Readonly<Record<string, string>>): strin
 
 /** Three nodes in one view with this configuration. */
 async function begin(
-  t: Parameters<typeof ProcessCluster.create>[0],
-  wanted: (cluster: ProcessCluster) => string,
+  t: Parameters<typeof Cluster.create>[0],
+  wanted: (cluster: Cluster) => string,
   config: Readonly<Record<string, unknown>> = {},
-): Promise<{ field: ProcessCluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true, config });
+): Promise<{ field: Cluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
+  const cluster = await Cluster.create(t, { losesNodes: true, config });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   writeFileSync(join(cluster.directory, "own.ts"), OWN_AGENT);
@@ -58,23 +58,19 @@ async function begin(
 }
 
 /** Runs a command that must succeed, and returns its output. */
-async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
   const output = await cluster.systole(node, ...args);
   assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
   return output.out;
 }
 
 /** A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed again. */
-async function waitForProbes(
-  cluster: ProcessCluster,
-  node: ClusterNode,
-  ...resources: readonly string[]
-): Promise<void> {
+async function waitForProbes(cluster: Cluster, node: ClusterNode, ...resources: readonly string[]): Promise<void> {
   await mustRun(cluster, node, "resource", "start", ...resources, "--wait");
 }
 
 /** Returns the pid of the resource, which must run on `node` and nowhere else. */
-async function processOf(cluster: ProcessCluster, node: ClusterNode): Promise<number> {
+async function processOf(cluster: Cluster, node: ClusterNode): Promise<number> {
   const [pid, ...more] = (
     await Promise.all(cluster.nodes.map((one) => processesOf(cluster, one, "sleep infinity")))
   ).flat();
@@ -178,7 +174,7 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
     `<primitive id="own" class="ocf" provider="systole" type="own">${parameters("own", { directory })}<operations><op id="own-monitor" name="monitor" interval="1s"/></operations></primitive>`;
   const wrong = `<primitive id="wrong" class="ocf" provider="systole" type="dummy">${parameters("wrong", { dellay: "1s" })}</primitive>`;
   const ghost = `<primitive id="ghost" class="ocf" provider="systole" type="dumy"/>`;
-  const marks = (cluster: ProcessCluster): string => join(cluster.directory, "marks");
+  const marks = (cluster: Cluster): string => join(cluster.directory, "marks");
   const { field: cluster, one } = await begin(
     t,
     (of) => configuration(of, { resources: dummy("app") + own(marks(of)) + wrong + ghost }),
@@ -235,10 +231,10 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
 });
 
 test("with a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy", async (t) => {
-  const device = (of: ProcessCluster, mode: string): string =>
+  const device = (of: Cluster, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: ProcessCluster, mode: string): string =>
+  const give = (of: Cluster, mode: string): string =>
     configuration(of, { fencing: device(of, mode), constraints: prefer, options: { "stonith-timeout": "1500ms" } });
   const { field: cluster, one, two, three } = await begin(t, (of) => give(of, "fail"));
   await cluster.runs(one, "app", (where) => where === "n3");
@@ -287,7 +283,7 @@ test("a third-party fence agent powers off a lost node, and its services start e
   const settings = parameters("power", { pcmk_host_map: "n1:11;n2:12;n3:13" });
   const fencing = `<primitive id="power" class="stonith" type="fence_file">${settings}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: ProcessCluster): string => {
+  const give = (of: Cluster): string => {
     mkdirSync(join(of.directory, "sbin"));
     writeFileSync(join(of.directory, "sbin", "fence_file"), FENCE_AGENT, { mode: 0o755 });
     return configuration(of, { fencing, constraints: prefer });

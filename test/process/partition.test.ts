@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { networksMissing } from "./networks.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 
 const skip = networksMissing() ?? false;
 const LINKS = [0, 1] as const;
@@ -13,10 +13,8 @@ const LINKS = [0, 1] as const;
 const SILENCE_MS = 2_500;
 
 /** Starts three nodes in one view, with `app` on a node other than the coordinator. */
-async function begin(
-  t: Parameters<typeof ProcessCluster.create>[0],
-): Promise<{ field: ProcessCluster; victim: ClusterNode }> {
-  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ field: Cluster; victim: ClusterNode }> {
+  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const [first] = cluster.nodes;
   assert.ok(first);
   for (const node of cluster.nodes) cluster.start(node);
@@ -31,7 +29,7 @@ async function begin(
 }
 
 /** Asserts that `victim` is fenced before `app` starts on another node, and that `victim` rejoins. */
-async function fencedFirst(cluster: ProcessCluster, victim: ClusterNode, since: number): Promise<void> {
+async function fencedFirst(cluster: Cluster, victim: ClusterNode, since: number): Promise<void> {
   const others = cluster.nodes.filter((node) => node.id !== victim.id);
   const fenced = await cluster.event(`${victim.name} fenced`, since, (event) => event.code === "fenced");
   assert.equal(fenced.node, victim.name);

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, type CommandResult, configuration, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, type CommandResult, configuration, PROGRAM } from "../lab/cluster.ts";
 
 /** A lamp, represented by a file. `monitor` is code that runs before the check. */
 const lamp = (
@@ -34,7 +34,7 @@ export default defineResourceAgent({
 `;
 
 /** Waits until the plugin with that summary runs on all nodes. */
-async function runsEverywhere(cluster: ProcessCluster, summary: string): Promise<void> {
+async function runsEverywhere(cluster: Cluster, summary: string): Promise<void> {
   for (const node of cluster.nodes) {
     await eventually(async () => {
       const output = await cluster.systole(node, "plugin", "describe", "lamp", "--json");
@@ -44,8 +44,8 @@ async function runsEverywhere(cluster: ProcessCluster, summary: string): Promise
   }
 }
 
-async function began(t: Parameters<typeof ProcessCluster.create>[0], nodes = 3) {
-  const cluster = await ProcessCluster.create(t, { nodes });
+async function began(t: Parameters<typeof Cluster.create>[0], nodes = 3) {
+  const cluster = await Cluster.create(t, { nodes });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const [one] = cluster.nodes;

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PROGRAM } from "../lab/cluster.ts";
 import { cutsOf, powerCuts } from "../soak/power-cuts.ts";
-import { PROGRAM } from "./process-cluster.ts";
 
 const SAMPLE = 12;
 

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
+import { PROGRAM } from "../lab/cluster.ts";
 import { DEADLINE_MS } from "./cluster.ts";
-import { PROGRAM } from "./process-cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-refusals-"));
 after(() => rmSync(directory, { recursive: true, force: true }));

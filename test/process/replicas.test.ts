@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
 
 /** Records its view in each monitor, and the notifications. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -46,7 +46,7 @@ const CLONE = (directory: string): string => `<clone id="pairs">
   </primitive></clone>`;
 
 test("instances of a clone know each other", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2 });
+  const cluster = await Cluster.create(t, { nodes: 2 });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const [one] = cluster.nodes;

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ClusterNode, ProcessCluster, pairs } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, pairs } from "../lab/cluster.ts";
 
 /** Each value is searchable and identifies its source. */
 const SECRETS = {
@@ -88,8 +88,8 @@ function searchForSecrets(files: ReadonlyMap<string, string>, key: string): void
   }
 }
 
-async function begin(t: Parameters<typeof ProcessCluster.create>[0]) {
-  const cluster = await ProcessCluster.create(t);
+async function begin(t: Parameters<typeof Cluster.create>[0]) {
+  const cluster = await Cluster.create(t);
   const write = (name: string, text: string): void =>
     writeFileSync(join(cluster.directory, name), text, { mode: 0o600 });
   write("lamp.ts", AGENT);

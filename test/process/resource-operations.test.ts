@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 test("a start runs under the default timeout, debug-start shows it fail, and an own timeout lets it succeed", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   cluster.start(node);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
 /** Prefix of the counter attributes. They are written sequentially, so there may be no gap below the last one. */
 const COUNTER = "counter-";
@@ -19,7 +19,7 @@ function everywhere(element: Element, name: string): Element[] {
   return [...childrenNamed(element, name), ...element.children.flatMap((child) => everywhere(child, name))];
 }
 
-function noteNumber(cluster: ProcessCluster, node: ClusterNode, number: number): Promise<void> {
+function noteNumber(cluster: Cluster, node: ClusterNode, number: number): Promise<void> {
   const element: Element = {
     name: "nvpair",
     attributes: { id: `${COUNTER}${number}`, name: `${COUNTER}${number}`, value: "1" },
@@ -28,21 +28,21 @@ function noteNumber(cluster: ProcessCluster, node: ClusterNode, number: number):
   return change(cluster.client(node), [{ edit: "put", parent: OPTIONS, element }], "count");
 }
 
-async function numbersOn(cluster: ProcessCluster, node: ClusterNode): Promise<number[]> {
+async function numbersOn(cluster: Cluster, node: ClusterNode): Promise<number[]> {
   const { element } = await cluster.client(node).call("cib-query", { section: "configuration" });
   return everywhere(element, "nvpair")
     .flatMap(({ attributes: { name } }) => (name?.startsWith(COUNTER) ? [Number(name.slice(COUNTER.length))] : []))
     .sort((one, other) => one - other);
 }
 
-async function historyOn(cluster: ProcessCluster, node: ClusterNode) {
+async function historyOn(cluster: Cluster, node: ClusterNode) {
   return (await cluster.client(node).call("cib-history", { limit: 1000 })).changes;
 }
 
 async function begin(
-  t: Parameters<typeof ProcessCluster.create>[0],
-): Promise<{ field: ProcessCluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  t: Parameters<typeof Cluster.create>[0],
+): Promise<{ field: Cluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
+  const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

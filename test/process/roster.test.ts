@@ -10,19 +10,19 @@ import { isUnderWay, keyStateOf, pendingRosterChanges, rosterOf } from "../../ru
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, PROGRAM, type ProcessCluster } from "./process-cluster.ts";
+import { type Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { keyFileOf, memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "./three-of-four.ts";
 
-async function cibOf(cluster: ProcessCluster, node: ClusterNode) {
+async function cibOf(cluster: Cluster, node: ClusterNode) {
   return (await cluster.client(node).call("cib-query", {})).element;
 }
 
-function stateOf(cluster: ProcessCluster, on: ClusterNode, name: string): string | undefined {
+function stateOf(cluster: Cluster, on: ClusterNode, name: string): string | undefined {
   return cluster.status(on)?.nodes.find((node) => node.name === name)?.state;
 }
 
 /** Kills all nodes at once, so that the status is lost. */
-async function killAll(cluster: ProcessCluster, ...nodes: readonly ClusterNode[]): Promise<void> {
+async function killAll(cluster: Cluster, ...nodes: readonly ClusterNode[]): Promise<void> {
   for (const node of nodes) cluster.signal(node, "SIGKILL");
   for (const node of nodes) await cluster.ended(node);
 }

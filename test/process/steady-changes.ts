@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { setInterval } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
 /** Minimum interval between changes, because the nodes share their machine. */
 const PAUSE_MS = 100;
 const NAME = "steady-count";
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-function put(cluster: ProcessCluster, { name }: ClusterNode, count: number): Promise<void> | undefined {
+function put(cluster: Cluster, { name }: ClusterNode, count: number): Promise<void> | undefined {
   const client = cluster.watch.client(name);
   const element: Element = { name: "nvpair", attributes: { id: NAME, name: NAME, value: `${count}` }, children: [] };
   return client && change(client, [{ edit: "put", parent: OPTIONS, element }], "count");
@@ -24,13 +24,13 @@ function valueIn(element: Element): string | undefined {
 
 /** Makes changes until `stop` is called, and counts the acknowledgements per node. */
 export class SteadyChanges {
-  readonly #cluster: ProcessCluster;
+  readonly #cluster: Cluster;
   readonly #acknowledged = new Map<string, number>();
   readonly #work: Promise<void>;
   #count = 0;
   #isOver = false;
 
-  constructor(cluster: ProcessCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#work = this.#run();
   }

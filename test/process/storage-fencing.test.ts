@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
-import { configuration, ProcessCluster, processesOf } from "./process-cluster.ts";
+import { Cluster, configuration, processesOf } from "../lab/cluster.ts";
 
 const AGENT = fileURLToPath(new URL("fence_keys", import.meta.url));
 
 test("a hung node is cut off, exits when it resumes, and runs nothing before a reboot", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { fenceFolders: ["../sbin"], detectionTimeoutMs: 2_000 } });
+  const cluster = await Cluster.create(t, { config: { fenceFolders: ["../sbin"], detectionTimeoutMs: 2_000 } });
   const [one] = cluster.nodes;
   assert.ok(one);
   mkdirSync(join(cluster.directory, "sbin"));

@@ -5,7 +5,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 /** Prefers n2, then n3. Vetoes while there is a file `lag`. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -37,7 +37,7 @@ export default defineResourceAgent({
 `;
 
 test("a veto keeps the primary, and actions run on the named node", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
 /** Reconnects only on the next send, which suffices while no node leaves. */
 const DIRECT = `import { once } from "node:events";
@@ -36,13 +36,13 @@ export default defineTransport({
 });
 `;
 
-async function carries(cluster: ProcessCluster, node: ClusterNode, resource: string): Promise<void> {
+async function carries(cluster: Cluster, node: ClusterNode, resource: string): Promise<void> {
   await cluster.give(node, configuration(cluster, { resources: dummy(resource) }));
   for (const one of cluster.nodes) await cluster.runs(one, resource);
 }
 
 test("a project of the TCP template carries a cluster through a restart and a frozen node", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { plugins: ["../my-tcp"], transport: { name: "my-tcp" } } });
+  const cluster = await Cluster.create(t, { config: { plugins: ["../my-tcp"], transport: { name: "my-tcp" } } });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   assert.equal((await cluster.systole(undefined, "new", "transport", "my-tcp", "--template", "tcp")).code, 0);
@@ -78,7 +78,7 @@ test("a project of the TCP template carries a cluster through a restart and a fr
 });
 
 test("a transport with full trust carries a cluster over node:net, and is refused without the grant", async (t) => {
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     config: { trustedPlugins: ["../direct"], transport: { name: "direct" } },
   });
   const [one] = cluster.nodes;
@@ -105,7 +105,7 @@ test("a transport with full trust carries a cluster over node:net, and is refuse
 });
 
 test("--check loads the transport and its parameters, and opens neither a socket nor the state directory", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
   const template = join(import.meta.dirname, "../../templates/transport-tcp/example-tcp.ts");
@@ -124,7 +124,7 @@ test("--check loads the transport and its parameters, and opens neither a socket
 });
 
 test("a transport in `plugins` keeps the globals of Node.js", async (t) => {
-  const cluster = await ProcessCluster.create(t, {
+  const cluster = await Cluster.create(t, {
     nodes: 1,
     config: { plugins: ["../old.ts"], transport: { name: "old" } },
   });

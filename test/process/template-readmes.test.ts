@@ -13,7 +13,7 @@ import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/dem
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { createProject } from "../../runtime/cli/new.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, WAIT_MS } from "./process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-readmes-"));
 let cluster: DemoCluster;

@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
 
 /** The first three nodes run the service `app`. The file of the fourth names all four. */
 export async function threeOfFour(
-  t: Parameters<typeof ProcessCluster.create>[0],
+  t: Parameters<typeof Cluster.create>[0],
   options: Record<string, string> = {},
-  install = (_field: ProcessCluster) => PROGRAM,
+  install = (_field: Cluster) => PROGRAM,
 ) {
-  const cluster = await ProcessCluster.create(t, { nodes: 4, losesNodes: true });
+  const cluster = await Cluster.create(t, { nodes: 4, losesNodes: true });
   const [one, two, three, four] = cluster.nodes;
   assert.ok(one && two && three && four);
   for (const node of [one, two, three]) {
@@ -33,7 +33,7 @@ export function keyFileOf(node: ClusterNode): string {
 }
 
 /** Copies the shared key into a separate file for the node. */
-function ownKey(cluster: ProcessCluster, node: ClusterNode): string {
+function ownKey(cluster: Cluster, node: ClusterNode): string {
   writeFileSync(keyFileOf(node), readFileSync(join(cluster.directory, "cluster.key")), { mode: 0o600 });
   return basename(keyFileOf(node));
 }
@@ -48,7 +48,7 @@ export function memberAddArgs(name: string, id: number): string[] {
   return ["member", "add", name, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`];
 }
 
-export async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+export async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
   const { code, out, err } = await cluster.systole(node, ...args);
   assert.equal(
     code,
@@ -58,7 +58,7 @@ export async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...arg
   return out;
 }
 
-export async function stop(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
+export async function stop(cluster: Cluster, node: ClusterNode): Promise<void> {
   cluster.signal(node, "SIGTERM");
   assert.equal(await cluster.ended(node), 0, cluster.log(node));
 }

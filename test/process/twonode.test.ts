@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configuration, dummy, ProcessCluster, processesOf } from "./process-cluster.ts";
+import { Cluster, configuration, dummy, processesOf } from "../lab/cluster.ts";
 
 test("two nodes: a lone node waits; a dead one is fenced, its services fail over, and it rejoins", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2, losesNodes: true, config: { quorum: { twoNode: true } } });
+  const cluster = await Cluster.create(t, { nodes: 2, losesNodes: true, config: { quorum: { twoNode: true } } });
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
   cluster.start(one);
@@ -47,7 +47,7 @@ test("two nodes: a lone node waits; a dead one is fenced, its services fail over
 });
 
 test("without fencing: a node that was suspended does not act on stale state", async (t) => {
-  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

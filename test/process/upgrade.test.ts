@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
@@ -25,7 +25,7 @@ const ATTEMPTS = 3;
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => BUILD.test(name)) : [];
 
 /** Unpacks a release where it can resolve its dependencies. */
-function unpack(cluster: ProcessCluster, build: string): string {
+function unpack(cluster: Cluster, build: string): string {
   const directory = join(cluster.directory, "earlier");
   mkdirSync(directory);
   const { status, stderr } = spawnSync("tar", ["-xzf", join(RELEASES, build), "-C", directory]);
@@ -34,7 +34,7 @@ function unpack(cluster: ProcessCluster, build: string): string {
   return join(directory, "dist/systole.mjs");
 }
 
-async function restart(cluster: ProcessCluster, node: ClusterNode, program: string): Promise<void> {
+async function restart(cluster: Cluster, node: ClusterNode, program: string): Promise<void> {
   cluster.signal(node, "SIGTERM");
   assert.equal(await cluster.ended(node), 0, cluster.log(node));
   cluster.start(node, {}, program);
@@ -43,7 +43,7 @@ async function restart(cluster: ProcessCluster, node: ClusterNode, program: stri
 
 /** Powers off the node that runs `app`. It must be fenced, and `app` must fail over, and fail back when the node returns. */
 async function failOver(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   victim: ClusterNode,
   coordinator: ClusterNode,
   program: string,
@@ -61,11 +61,11 @@ async function failOver(
   await cluster.runs(coordinator, "app", (on) => on === victim.name);
 }
 
-function coordinatorOf(cluster: ProcessCluster, node: ClusterNode): string | undefined {
+function coordinatorOf(cluster: Cluster, node: ClusterNode): string | undefined {
   return cluster.status(node)?.coordinator;
 }
 
-async function upgradeOneByOne(cluster: ProcessCluster, build: string): Promise<void> {
+async function upgradeOneByOne(cluster: Cluster, build: string): Promise<void> {
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const earlier = unpack(cluster, build);
@@ -97,7 +97,7 @@ if (builds.length === 0) test("nodes of two releases form one cluster", { skip: 
 for (const build of builds) {
   test(`nodes of ${BUILD.exec(build)?.[1]} and of this release form one cluster, and each fences the other`, async (t) => {
     for (let attempt = 1; ; attempt += 1) {
-      const cluster = await ProcessCluster.create(t, { config: LONG_TIMEOUTS });
+      const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
       try {
         return await upgradeOneByOne(cluster, build);
       } catch (error) {
@@ -111,7 +111,7 @@ for (const build of builds) {
 }
 
 test("a node restarts while its services keep running, and the others are managed meanwhile", async (t) => {
-  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 2_000 } });
+  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 2_000 } });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
-async function begin(t: Parameters<typeof ProcessCluster.create>[0]): Promise<{
-  readonly field: ProcessCluster;
+async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
+  readonly field: Cluster;
   readonly one: ClusterNode;
   readonly run: (...args: readonly string[]) => Promise<string>;
 }> {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one] = cluster.nodes;
   assert.ok(one);
   for (const node of cluster.nodes) cluster.start(node);

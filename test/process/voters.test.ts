@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { votersText } from "../../runtime/services/controller/voters.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, ProcessCluster } from "./process-cluster.ts";
+import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 
 test("the committed votes follow the files as nodes join and leave, one vote per change", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 5 });
+  const cluster = await Cluster.create(t, { nodes: 5 });
   const [one, two, three, four, five] = cluster.nodes;
   assert.ok(one && two && three && four && five);
   const links = (node: ClusterNode): unknown =>

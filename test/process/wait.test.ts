@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ProcessCluster } from "./process-cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
 
 /** Prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it failed once it is promoted. */
 const FRAIL = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -28,7 +28,7 @@ export default defineResourceAgent({
 `;
 
 test("a command that waits exits with 0 only if the state is reached, and names the operation that failed", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one] = cluster.nodes;
   assert.ok(one);
   for (const node of cluster.nodes) cluster.start(node);

@@ -5,10 +5,10 @@ import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { setScheduling } from "../../runtime/os/native.ts";
-import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
 /** Waits until every node has announced its watchdog. */
-export async function waitForWatchdogs(cluster: ProcessCluster): Promise<void> {
+export async function waitForWatchdogs(cluster: Cluster): Promise<void> {
   const [first] = cluster.nodes;
   if (first === undefined) return;
   for (;;) {
@@ -31,7 +31,7 @@ export class FakeWatchdog {
   readonly #pipe: Socket;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(cluster: ProcessCluster, node: ClusterNode) {
+  constructor(cluster: Cluster, node: ClusterNode) {
     // A real watchdog does not wait for a core, and the other nodes rely on that.
     setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
     this.path = join(node.directory, "watchdog");

@@ -3,19 +3,19 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { networksMissing } from "./networks.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./process-cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
+import { networksMissing } from "../lab/network.ts";
 import { FakeWatchdog, waitForWatchdogs } from "./watchdog-fake.ts";
 
 const skip = networksMissing() ?? false;
 
 async function begin(t: TestContext): Promise<{
-  readonly field: ProcessCluster;
+  readonly field: Cluster;
   readonly watchdogs: ReadonlyMap<string, FakeWatchdog>;
   readonly victim: ClusterNode;
   readonly others: readonly ClusterNode[];
 }> {
-  const cluster = await ProcessCluster.create(t, { networks: true, machines: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, machines: true, losesNodes: true });
   const watchdogs = new Map(cluster.nodes.map((node) => [node.name, new FakeWatchdog(cluster, node)]));
   t.after(() => {
     for (const watchdog of watchdogs.values()) watchdog.close();

@@ -8,7 +8,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { NODE_VERSION } from "../../../runtime/packaging/node-release.ts";
 import { missing } from "../../interop/agent-harness.ts";
 import { missing as labMissing } from "../../interop/fence-harness.ts";
-import { networksMissing } from "../../process/networks.ts";
+import { networksMissing } from "../../lab/network.ts";
 import { PROGRAMS } from "./steps.ts";
 
 export const PROJECT = join(import.meta.dirname, "../../..");

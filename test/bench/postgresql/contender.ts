@@ -1,7 +1,7 @@
 // Interface of a PostgreSQL manager under benchmark, on three machines.
 
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../process/process-cluster.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 
 export interface Contender {
   readonly cluster: RecipeCluster;

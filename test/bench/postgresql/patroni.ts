@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { eventually } from "../../eventually.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../process/process-cluster.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 import type { Scope } from "../../scope.ts";
 import { PASSWORD, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "../../soak/databases/kinds.ts";
 import type { Contender } from "./contender.ts";

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import { missing } from "../../interop/agent-harness.ts";
 import { recipesMissing } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../process/process-cluster.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
 import { Session } from "../../soak/databases/session.ts";

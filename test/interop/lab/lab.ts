@@ -7,7 +7,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:f
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { eventually } from "../../eventually.ts";
-import { PROGRAM } from "../../process/process-cluster.ts";
+import { PROGRAM } from "../../lab/cluster.ts";
 import type { Scope } from "../../scope.ts";
 import { LAB } from "../fence-harness.ts";
 

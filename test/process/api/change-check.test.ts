@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { configuration, dummy, ProcessCluster } from "../process-cluster.ts";
+import { Cluster, configuration, dummy } from "../../lab/cluster.ts";
 
 function createWithTypo(id: string) {
   const parameters = `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="typo" value="1"/></instance_attributes>`;
@@ -18,7 +18,7 @@ function createWithTypo(id: string) {
 }
 
 test("a resource that cannot run needs force, unless the client predates it", async (t) => {
-  const cluster = await ProcessCluster.create(t);
+  const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   for (const node of cluster.nodes) cluster.start(node);

@@ -8,7 +8,7 @@ import { MAX_CIB_FILE_BYTES } from "../../../runtime/cli/cib-file.ts";
 import { MAX_CIB_BYTES } from "../../../runtime/kernel/cib/size.ts";
 import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
 import { readFileBounded, TooLargeError } from "../../../runtime/os/bounded-read.ts";
-import { PROGRAM, WAIT_MS } from "../process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../../lab/cluster.ts";
 
 for (const line of ["cib verify /dev/zero", "cib verify -", "node /dev/zero --check"]) {
   test(`systole ${line} stops reading at its limit`, (t) => {

@@ -8,8 +8,8 @@ import { type Connection, connectApi } from "../../../runtime/client/connection.
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
+import { Cluster, configuration, dummy, pairs, WAIT_MS } from "../../lab/cluster.ts";
 import { runs } from "../../runs.ts";
-import { configuration, dummy, ProcessCluster, pairs, WAIT_MS } from "../process-cluster.ts";
 import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */
@@ -30,7 +30,7 @@ async function outcome(client: Connection, method: ApiMethod, params: unknown): 
 }
 
 test("a node survives every method with extreme input from a reader, and stays a member", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 2, config: { mainSilenceMs: MAIN_SILENCE_MS } });
+  const cluster = await Cluster.create(t, { nodes: 2, config: { mainSilenceMs: MAIN_SILENCE_MS } });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const node = cluster.node("n1");

@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { configuration, ProcessCluster, pairs } from "../process-cluster.ts";
+import { Cluster, configuration, pairs } from "../../lab/cluster.ts";
 
 /** Prints its current and previous token, and a secret that only its metadata declares. */
 const AGENT = `#!/bin/sh
@@ -22,7 +22,7 @@ const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit
 const leaksIn = (text: string): string[] => text.match(/.{0,80}kiwi.{0,20}/g) ?? [];
 
 test("current and former secrets are stored nowhere but in the configuration, and no search finds them", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const node = cluster.node("n1");
   mkdirSync(join(cluster.directory, "agents/trial"), { recursive: true });
   writeFileSync(join(cluster.directory, "agents/trial/talker"), AGENT, { mode: 0o755 });
@@ -66,7 +66,7 @@ test("current and former secrets are stored nowhere but in the configuration, an
 });
 
 test("a program that prints its arguments and its environment shows no password, quoted or from a file", async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const node = cluster.node("n1");
   const program = join(cluster.directory, "talker");
   const variables = join(cluster.directory, "variables");

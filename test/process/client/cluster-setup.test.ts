@@ -13,7 +13,7 @@ import { listMembers, removeMember, rotateKey } from "../../../runtime/client/me
 import { createSession } from "../../../runtime/client/session.ts";
 import { findProcesses, signalProcess } from "../../../runtime/os/processes/find.ts";
 import { freePort } from "../../free-port.ts";
-import { PROGRAM } from "../process-cluster.ts";
+import { PROGRAM } from "../../lab/cluster.ts";
 
 test("init, join, key rotation and cluster stop", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-setup-"));

@@ -13,7 +13,7 @@ import { MAX_FAILURES } from "../../../runtime/web/auth/throttle.ts";
 import { issueToken } from "../../../runtime/web/auth/token.ts";
 import { TokenDirectory } from "../../../runtime/web/auth/token-directory.ts";
 import { eventually } from "../../eventually.ts";
-import { PROGRAM, WAIT_MS } from "../process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../../lab/cluster.ts";
 import { logIn, openFeed, send, spawnWeb, systole } from "./http-client.ts";
 
 const LIMIT = { timeout: WAIT_MS };

@@ -7,7 +7,7 @@ import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { buffer } from "node:stream/consumers";
 import { eventually } from "../../eventually.ts";
-import { PROGRAM, WAIT_MS } from "../process-cluster.ts";
+import { PROGRAM, WAIT_MS } from "../../lab/cluster.ts";
 
 export type Headers = Readonly<Record<string, string>>;
 

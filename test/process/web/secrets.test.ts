@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
-import { configuration, ProcessCluster, pairs, WAIT_MS } from "../process-cluster.ts";
+import { Cluster, configuration, pairs, WAIT_MS } from "../../lab/cluster.ts";
 import { logIn, openFeed, send, spawnWeb, systole } from "./http-client.ts";
 
 const PASSWORD = /sesame/;
@@ -41,7 +41,7 @@ function fenceDevice(url: string): string {
 test("no response has a fence device's password, and a change names its holder", {
   timeout: 2 * WAIT_MS,
 }, async (t) => {
-  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   const node = cluster.node("n1");
   const [audit, tokens] = [join(node.directory, "audit.log"), join(cluster.directory, "tokens")];
   cluster.configure(node, { audit });

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
 import type { NodeReport } from "../../../runtime/cli/demo/watch.ts";
 import { EXIT } from "../../../runtime/os/errors.ts";
-import { makeNetworks } from "../../process/networks.ts";
+import { makeNetworks } from "../../lab/network.ts";
 import { initCapsule } from "./capsule.ts";
 import { Ledger, Writer } from "./changes.ts";
 import { type CampaignOptions, TIMELINE_FILE } from "./chaos.ts";

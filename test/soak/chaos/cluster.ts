@@ -11,7 +11,7 @@ import { ClusterWatch, type NodeReport } from "../../../runtime/cli/demo/watch.t
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../../runtime/node/config/key.ts";
-import { LINKS } from "../../process/networks.ts";
+import { LINKS } from "../../lab/network.ts";
 import type { Machine } from "./machine.ts";
 
 const PORT = 7405;

@@ -6,7 +6,7 @@ import { change } from "../../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
-import { LINKS, type Loss, type Networks } from "../../process/networks.ts";
+import { LINKS, type Loss, type Networks } from "../../lab/network.ts";
 import type { Machine } from "./machine.ts";
 import type { Fault, FaultKind } from "./plan.ts";
 import type { PowerSwitch } from "./power-switch.ts";

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import { type ClusterNode, processesOf } from "../../process/process-cluster.ts";
+import { type ClusterNode, processesOf } from "../../lab/cluster.ts";
 import { VIRTUAL_IP } from "./kinds.ts";
 
 const DISK_SIZE = "3g";

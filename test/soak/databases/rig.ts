@@ -2,7 +2,7 @@
 
 import { eventually } from "../../eventually.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { CommandResult } from "../../process/process-cluster.ts";
+import type { CommandResult } from "../../lab/cluster.ts";
 import type { Scope } from "../../scope.ts";
 import type { Journal } from "./journal.ts";
 import { type Database, requestScript, VIRTUAL_IP } from "./kinds.ts";

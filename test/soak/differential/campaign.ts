@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { numberOption, textOption } from "../../bench/options.ts";
-import { PROGRAM } from "../../process/process-cluster.ts";
+import { PROGRAM } from "../../lab/cluster.ts";
 import { initCapsule } from "../chaos/capsule.ts";
 import { Lab } from "./lab.ts";
 import { type Manager, PACEMAKER, systole } from "./managers.ts";

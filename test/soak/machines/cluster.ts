@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../runtime/model/status/schema.ts";
-import { PROGRAM } from "../../process/process-cluster.ts";
+import { PROGRAM } from "../../lab/cluster.ts";
 import { execute, Guest, type Lab, until } from "./lab.ts";
 
 /** A node's main thread may be silent for this long (NODE_LIMITS). */

@@ -1,6 +1,6 @@
 // The cluster's resources: a file system, a virtual IP, the ledger as a systemd unit, and a process that the node starts itself.
 
-import { pairs } from "../../process/process-cluster.ts";
+import { pairs } from "../../lab/cluster.ts";
 
 const VIRTUAL_IP = "192.0.2.100";
 export const SERVICE_ADDRESS = `${VIRTUAL_IP}:7000`;

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../process/process-cluster.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 import type { Journal } from "../databases/journal.ts";
 import type { Client } from "./clients.ts";
 import { identities, settled } from "./stack.ts";

@@ -1,7 +1,7 @@
 // The routine work of an administrator. Each routine leaves the cluster as it has found it, apart from where the web group runs.
 
 import type { Random } from "../../../runtime/sim/random.ts";
-import { LINKS } from "../../process/networks.ts";
+import { LINKS } from "../../lab/network.ts";
 import type { Operator } from "./operator.ts";
 import { PLUGIN } from "./stack.ts";
 

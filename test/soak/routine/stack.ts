@@ -9,7 +9,7 @@ import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
 import { unpackRelease } from "../../interop/release.ts";
 import { promotedOn } from "../../interop/replicated.ts";
-import { PROGRAM, type ProcessCluster } from "../../process/process-cluster.ts";
+import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
 
@@ -58,7 +58,7 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   scope.after(() => scene.close());
   scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
   const disk = scene.attach(scene.path("site.img"));
-  const install = (field: ProcessCluster): string => {
+  const install = (field: Cluster): string => {
     for (const node of field.nodes) copyFileSync(join(field.directory, "cluster.key"), join(node.directory, KEY_FILE));
     return fromRelease ? unpackRelease(field) : PROGRAM;
   };
@@ -83,7 +83,7 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
 }
 
 /** Resolves when all nodes are members, everything runs, and no transition is in progress. */
-export async function settled(cluster: ProcessCluster): Promise<void> {
+export async function settled(cluster: Cluster): Promise<void> {
   const witness = cluster.node("n1");
   await cluster.together(...cluster.nodes);
   await cluster.runs(witness, "db-ip");
@@ -91,7 +91,7 @@ export async function settled(cluster: ProcessCluster): Promise<void> {
 }
 
 /** Resolves when every standby could take over, too. In maintenance nothing renews the promotion scores. */
-export async function replicating(cluster: ProcessCluster): Promise<void> {
+export async function replicating(cluster: Cluster): Promise<void> {
   await promotedOn(cluster, cluster.node("n1"), cluster.nodes.length);
 }
 

@@ -19,7 +19,7 @@ import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { type EventPattern, hasFields } from "../events.ts";
 import { freePort } from "../free-port.ts";
-import { LINKS, makeNetworks, type Networks } from "./networks.ts";
+import { LINKS, makeNetworks, type Networks } from "./network.ts";
 
 /** The program under test. SYSTOLE_TEST_PROGRAM selects another build. */
 export const PROGRAM =
@@ -67,7 +67,7 @@ const OWN_PROCESSES: Machines = (_, command) => [
   ...command,
 ];
 
-export interface ProcessClusterOptions {
+export interface ClusterOptions {
   readonly nodes?: number;
   /** Prefix of the node names, before the id. Defaults to "n". */
   readonly prefix?: string;
@@ -85,7 +85,7 @@ export interface ProcessClusterOptions {
 }
 
 /** The files, processes and networks of a test cluster. */
-export class ProcessCluster {
+export class Cluster {
   readonly directory: string;
   readonly nodes: readonly ClusterNode[];
   readonly watch: ClusterWatch;
@@ -97,7 +97,7 @@ export class ProcessCluster {
   readonly port: number;
   readonly #machines: Machines;
 
-  private constructor(directory: string, port: number, options: ProcessClusterOptions) {
+  private constructor(directory: string, port: number, options: ClusterOptions) {
     this.directory = directory;
     this.port = port;
     const { machines = false } = options;
@@ -112,11 +112,8 @@ export class ProcessCluster {
   }
 
   /** Creates directories, key, configurations and networks, which are removed when the test ends. Starts no node. */
-  static async create(
-    t: { after(end: () => unknown): void },
-    options: ProcessClusterOptions = {},
-  ): Promise<ProcessCluster> {
-    const cluster = new ProcessCluster(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
+  static async create(t: { after(end: () => unknown): void }, options: ClusterOptions = {}): Promise<Cluster> {
+    const cluster = new Cluster(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
     t.after(() => cluster.#dispose());
     return cluster;
   }
@@ -319,7 +316,7 @@ export class ProcessCluster {
 }
 
 /** A test that sets the detection timeout itself gets the product's defaults for the other timeouts. */
-function timesOf({ config, losesNodes = false }: ProcessClusterOptions): Readonly<Record<string, number>> {
+function timesOf({ config, losesNodes = false }: ClusterOptions): Readonly<Record<string, number>> {
   if (config?.["detectionTimeoutMs"] !== undefined) return {};
   return {
     detectionTimeoutMs: losesNodes ? DETECTION_MS.short : DETECTION_MS.usual,
@@ -368,7 +365,7 @@ export function dummy(id: string, interval = "1s", inner = ""): string {
 }
 
 /** A <configuration> for this cluster. By default it has a fence device that really kills, and one dummy `app`. */
-export function configuration(cluster: ProcessCluster, wanted: ConfigurationOptions = {}): string {
+export function configuration(cluster: Cluster, wanted: ConfigurationOptions = {}): string {
   const power = pairs("power", { marker: POWER_MARKER, value: `${cluster.directory}/{node}`, ...wanted.power });
   const fencing =
     wanted.fencing ??
@@ -387,7 +384,7 @@ function nodeElement({ id, name }: ClusterNode, attributes?: Readonly<Record<str
 }
 
 /** The processes that carry this node's mark and whose command line contains the given text. */
-export async function processesOf(cluster: ProcessCluster, node: ClusterNode, words: string): Promise<number[]> {
+export async function processesOf(cluster: Cluster, node: ClusterNode, words: string): Promise<number[]> {
   const found = await findProcesses({ marker: `${POWER_MARKER}=${cluster.directory}/${node.name}` });
   return found.map(({ pid }) => pid).filter((pid) => commandLine(pid).includes(words));
 }
