@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
 import { networksMissing } from "../lab/network.ts";
-import { releaseMissing, unpackRelease } from "./release.ts";
+import { releaseMissing, releaseProgram } from "../releases.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const BINARIES = "/usr/lib/postgresql/15/bin";
@@ -102,9 +102,9 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
 });
 
 test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over between the releases", {
-  skip: skip || releaseMissing,
+  skip: skip || releaseMissing("5ee2072"),
 }, async (t) => {
-  const { field: cluster, one, two, three, own, sql, first } = await replicating(t, unpackRelease);
+  const { field: cluster, one, two, three, own, sql, first } = await replicating(t, () => releaseProgram("5ee2072"));
   const postmaster = ({ name }: ClusterNode) =>
     readFileSync(join(own[name]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
   const upgrade = async (node: ClusterNode) => {

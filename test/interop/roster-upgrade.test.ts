@@ -1,4 +1,4 @@
-// Tests node list and key changes during a rolling upgrade from 5ee2072. That build is stored next to the project.
+// Tests node list and key changes during a rolling upgrade from 5ee2072.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,12 +6,19 @@ import { rosterOf } from "../../runtime/model/records/roster.ts";
 import { eventually } from "../eventually.ts";
 import { type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";
-import { releaseMissing as skip, unpackRelease } from "./release.ts";
+import { releaseMissing, releaseProgram } from "../releases.ts";
 
 test("an older node coordinates changes during the upgrade, and the roster starts from their result", {
-  skip,
+  skip: releaseMissing("5ee2072"),
 }, async (t) => {
-  const { field: cluster, one, two, three, four, program: earlier } = await threeOfFour(t, {}, unpackRelease);
+  const {
+    field: cluster,
+    one,
+    two,
+    three,
+    four,
+    program: earlier,
+  } = await threeOfFour(t, {}, () => releaseProgram("5ee2072"));
   const restart = async (node: ClusterNode, program: string, ...members: ClusterNode[]) => {
     await stop(cluster, node);
     cluster.start(node, {}, program);

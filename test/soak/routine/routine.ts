@@ -3,7 +3,7 @@
 import { fileURLToPath } from "node:url";
 import { missing } from "../../interop/agent-harness.ts";
 import { recipesMissing } from "../../interop/recipe.ts";
-import { releaseMissing } from "../../interop/release.ts";
+import { releaseMissing } from "../../releases.ts";
 import { capsuleMissing, runInCapsule } from "../chaos/capsule.ts";
 import { POSTGRESQL } from "../databases/kinds.ts";
 import { parsePlan, ROUTINE_USAGE } from "./plan.ts";
@@ -23,7 +23,8 @@ export async function routine(options: readonly string[]): Promise<boolean> {
     process.stderr.write(`usage: npm run soak -- ${ROUTINE_USAGE}\n`);
     return false;
   }
-  const obstacle = capsuleMissing() || recipesMissing() || missing(PROGRAMS) || (plan.fromRelease && releaseMissing);
+  const obstacle =
+    capsuleMissing() || recipesMissing() || missing(PROGRAMS) || (plan.fromRelease && releaseMissing("5ee2072"));
   if (obstacle) {
     process.stderr.write(`The campaign cannot run: ${obstacle}.\n`);
     return false;

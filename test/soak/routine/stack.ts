@@ -7,9 +7,9 @@ import { change } from "../../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import { unpackRelease } from "../../interop/release.ts";
 import { promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
+import { releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
 
@@ -60,7 +60,7 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   const disk = scene.attach(scene.path("site.img"));
   const install = (field: Cluster): string => {
     for (const node of field.nodes) copyFileSync(join(field.directory, "cluster.key"), join(node.directory, KEY_FILE));
-    return fromRelease ? unpackRelease(field) : PROGRAM;
+    return fromRelease ? releaseProgram("5ee2072") : PROGRAM;
   };
   const cluster = await recipeCluster(scope, 3, { keyFile: KEY_FILE }, install);
   const { field, sh } = cluster;

@@ -1,0 +1,84 @@
+// The earlier releases, built from the git history on first use and cached by commit.
+// As a program, this builds all of them, so that the tests need no network.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { homedir } from "node:os";
+import { join, resolve } from "node:path";
+
+/** Oldest first, as in the table of docs/upgrade.md. */
+export const RELEASES = [
+  { name: "ebed24a", version: "0.1.0", featureLevel: 1, commit: "ebed24a876fb792b3e944f77e46c6c8ec6e9501e" },
+  { name: "5ee2072", version: "0.1.0", featureLevel: 4, commit: "5ee2072116c2df9ec8c1fb1c1a6a0d118f163619" },
+  { name: "7e4af94", version: "0.1.0", featureLevel: 5, commit: "7e4af942eaaf6ef0a2a1f12592e8b39ff9f01597" },
+] as const;
+
+export type ReleaseName = (typeof RELEASES)[number]["name"];
+
+const PROJECT = join(import.meta.dirname, "..");
+/** It may be private: a node opens the sandbox's executable before it changes the user. */
+const CACHE = resolve(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "systole/releases");
+const RUNTIME_FILES = ["dist", "node_modules", "package.json"];
+
+function commitOf(name: ReleaseName): string {
+  const release = RELEASES.find((candidate) => candidate.name === name);
+  if (release === undefined) throw new Error(`There is no release ${name}.`);
+  return release.commit;
+}
+
+function isAvailable(name: ReleaseName): boolean {
+  const commit = commitOf(name);
+  return existsSync(join(CACHE, commit)) || spawnSync("git", ["cat-file", "-e", commit], { cwd: PROJECT }).status === 0;
+}
+
+/** The reason to skip a test that needs these releases, or false. */
+export function releaseMissing(...names: readonly ReleaseName[]): string | false {
+  const absent = names.filter((name) => !isAvailable(name));
+  return absent.length > 0 && `missing: the git history with ${absent.join(", ")} (git fetch --unshallow)`;
+}
+
+function build(commit: string, tree: string): void {
+  const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd: tree, stdio: "pipe" });
+
+  run("git", "-C", PROJECT, "archive", "--output", join(tree, "source.tar"), commit);
+  run("tar", "--extract", "--no-same-owner", "--file", "source.tar");
+
+  // Without the compiler, a build omits the type declarations, which take most of its time.
+  const selection = ["--omit=dev", "--include=optional", "--ignore-scripts"];
+  run("npm", "ci", "--prefix", tree, ...selection, "--prefer-offline", "--no-audit", "--no-fund");
+  // Its install script makes the binary executable.
+  run("npm", "rebuild", "--prefix", tree, "deno");
+  run(process.execPath, "runtime/build.mjs");
+
+  for (const entry of readdirSync(tree))
+    if (!RUNTIME_FILES.includes(entry)) rmSync(join(tree, entry), { recursive: true });
+  run("find", "dist", "-name", "*.map", "-delete");
+  // Sandboxes run as another user.
+  run("chmod", "-R", "u=rwX,go=rX", ".");
+}
+
+/** A directory appears in the cache only when it is complete. */
+function addToCache(commit: string, directory: string): void {
+  mkdirSync(CACHE, { recursive: true });
+  const tree = mkdtempSync(`${directory}.`);
+  try {
+    build(commit, tree);
+    renameSync(tree, directory);
+  } catch (error) {
+    // A concurrent test file may have finished first.
+    if (!existsSync(directory)) throw error;
+  } finally {
+    rmSync(tree, { recursive: true, force: true });
+  }
+}
+
+/** The path of a release's `systole`. All tests share its files, so none may change them. */
+export function releaseProgram(name: ReleaseName): string {
+  const commit = commitOf(name);
+  const directory = join(CACHE, commit);
+  if (!existsSync(directory)) addToCache(commit, directory);
+  return join(directory, "dist/systole.mjs");
+}
+
+if (process.argv[1] === import.meta.filename)
+  for (const { name } of RELEASES) process.stdout.write(`${name}: ${releaseMissing(name) || releaseProgram(name)}\n`);
