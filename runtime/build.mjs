@@ -1,5 +1,5 @@
 // Builds dist/: the program, its worker threads, the libraries and the bundled plugins. Everything but esbuild is bundled.
-// Does nothing if no source is newer than the last build.
+// If no source is newer than the last build, it only updates the commit in dist/version.
 
 import {
   chmodSync,
@@ -20,6 +20,7 @@ import { build } from "esbuild";
 import { buildConsole } from "./build-console.mjs";
 import { makeCaches, packProgram, precompiledResponses } from "./build-packs.mjs";
 import { writeTypes } from "./build-types.mjs";
+import { versionOf, writeVersion } from "./build-version.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -147,7 +148,9 @@ function putInPlace() {
 
 const built = statSync(STAMP, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 const changed = Math.max(...SOURCES.map((source) => newest(join(ROOT, source))));
-if (changed >= built) {
+const version = versionOf(ROOT, SOURCES);
+if (changed < built) writeVersion(DIST, version);
+else {
   const programs = {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
@@ -161,6 +164,7 @@ if (changed >= built) {
   const started = new Date();
   try {
     await writePrograms(programs);
+    writeVersion(FRESH, version);
     // Separately: as one more of the programs, it would split them into more chunks to load.
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
     // Each plugin is one self-contained file.

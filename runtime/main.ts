@@ -14,7 +14,7 @@ import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
-import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./kernel/release.ts";
+import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
@@ -47,6 +47,7 @@ import { takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
+import { buildVersion, releaseVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost } from "./plugin-host/mod.ts";
@@ -112,7 +113,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       runId: randomUUID(),
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
-      version: SYSTOLE_VERSION,
+      version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
     },
@@ -184,7 +185,7 @@ function pluginSettings(config: NodeConfig) {
     dropInDirectory: config.dropInDirectory,
     trustedPlugins: config.trustedPlugins,
     pluginsBase: config.baseDirectory,
-    version: SYSTOLE_VERSION,
+    version: releaseVersion(),
     childEnvironment: childEnvironment(),
     signatures: config.pluginSignatures,
   };
@@ -292,14 +293,14 @@ async function assemble(
     mainSilenceMs,
     onEnd,
     self: self.id,
-    version: SYSTOLE_VERSION,
+    version: buildVersion(),
     redact: (text) => secrets.redact(text),
     checkHealth: (cib) => checkMachine(config, cib),
-    nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: SYSTOLE_VERSION }),
+    nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings,
   });
   const { startedEpochMs, incarnation } = start;
-  const here = { pid: process.pid, startedEpochMs, version: SYSTOLE_VERSION };
+  const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
   closers.push(await openServers({ host, plugins, redactor, network, config, identity, log, audit }, hello));

@@ -5,6 +5,7 @@ import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";
+import { releaseVersion } from "../os/version.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
 interface Sample {
@@ -46,7 +47,7 @@ function counter(name: string, help: string, samples: readonly Sample[]): Metric
 }
 
 function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): Metric[] {
-  const labels = { cluster, node: node.name, version: node.version };
+  const labels = { cluster, node: node.name, version: releaseVersion(node.version) };
   return [
     gauge("systole_info", "Which node answers, and its release.", { labels, value: 1 }),
     gauge("systole_start_time_seconds", "When the node started, since 1970.", { value: node.startedEpochMs / 1_000 }),

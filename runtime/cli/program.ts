@@ -2,8 +2,8 @@
 // see docs/internals/startup.md.
 
 import { Command, CommanderError } from "commander";
-import { SYSTOLE_VERSION } from "../kernel/release.ts";
 import { EXIT } from "../os/errors.ts";
+import { buildVersion } from "../os/version.ts";
 import { aliasHelp, withoutAlias } from "./aliases.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
 import type { CliIo } from "./io.ts";
@@ -86,7 +86,7 @@ export async function outline(io: CliIo, name: string | undefined): Promise<Comm
 export async function createProgram(io: CliIo, entries = COMMANDS): Promise<Command> {
   const program = new Command("systole")
     .description("Keeps services alive on a set of machines.")
-    .version(SYSTOLE_VERSION);
+    .version(buildVersion());
   const commands = await Promise.all(entries.map(([, define]) => define(io)));
   for (const command of commands.flat()) program.addCommand(command);
   program

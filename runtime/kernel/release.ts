@@ -1,7 +1,4 @@
-// Release version and feature level.
-
-/** As in package.json (a test compares them). */
-export const SYSTOLE_VERSION = "0.1.0";
+// The feature level of this release.
 
 /**
  * A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones need a new level.

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { SYSTOLE_VERSION } from "../../runtime/kernel/release.ts";
+import { releaseVersion } from "../../runtime/os/version.ts";
 import { Cluster, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
 
 const SERVICES = ["a", "b", "c", "d"];
@@ -36,7 +36,7 @@ test("one command stops a cluster, and one starts it with the same placement", a
   }
   assert.deepEqual(await Promise.all(SERVICES.map((id) => cluster.runs(n1, id))), ["n3", "n3", "n2", "n3"]);
   const versions = cluster.status(n2)?.nodes.map(({ version }) => version);
-  assert.deepEqual(versions, [SYSTOLE_VERSION, SYSTOLE_VERSION, SYSTOLE_VERSION]);
+  assert.deepEqual(versions, [releaseVersion(), releaseVersion(), releaseVersion()]);
   const sinceEpochMs = Date.now();
   const refused = await cluster.systole(n2, "cluster", "stop");
   assert.match(refused.err, /no terminal to ask for confirmation, so nothing was stopped/);

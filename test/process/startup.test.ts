@@ -34,7 +34,8 @@ after(() => {
   rmSync(DIST, { recursive: true });
 });
 for (const file of readdirSync(join(ROOT, "dist")))
-  if (/^(systole|pacemaker-tools)\.(mjs|pack)$/.test(file)) copyFileSync(join(ROOT, "dist", file), join(DIST, file));
+  if (/^(systole|pacemaker-tools)\.(mjs|pack)$|^version$/.test(file))
+    copyFileSync(join(ROOT, "dist", file), join(DIST, file));
 
 const SEEN = join(DIST, "seen.json");
 const SPY = join(DIST, "spy.cjs");

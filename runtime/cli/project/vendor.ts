@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } fr
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { packTar, type TarEntry } from "modern-tar";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
+import { releaseVersion } from "../../os/version.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
@@ -52,7 +52,7 @@ export async function vendorRelease(project: string): Promise<string> {
   const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
   const bytes = gzipSync(await packTar(releaseFiles()));
   // npm does not notice new contents under the same file name.
-  const path = `vendor/systole-${SYSTOLE_VERSION}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
+  const path = `vendor/systole-${releaseVersion()}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
   try {
     mkdirSync(join(project, "vendor"), { recursive: true });
     writeFileAtomic(join(project, path), bytes, { concurrent: true });

@@ -3,9 +3,9 @@
 import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { formatXml } from "../../compat/xml.ts";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { atMoment } from "../../node/diagnostics/node-report.ts";
+import { buildVersion } from "../../os/version.ts";
 import { changeLines } from "../commands/cib/history.ts";
 import { findingLines } from "../commands/doctor/handlers.ts";
 import { lineOf } from "../commands/events/handlers.ts";
@@ -49,7 +49,7 @@ function about({ cluster, takenEpochMs, silent }: ReportData, { sinceEpochMs, un
     formatInstant(Math.floor(at / 1000)),
   );
   const missing = silent.length === 0 ? "" : `These nodes did not respond, or only in part: ${silent.join(", ")}.\n`;
-  return `Report of the cluster ${cluster}, made by Systole ${SYSTOLE_VERSION} at ${taken}.
+  return `Report of the cluster ${cluster}, made by Systole ${buildVersion()} at ${taken}.
 Its events are from ${since} to ${until}. Passwords, keys and tokens are replaced by ******.
 ${missing}
 ${CONTENTS}`;

@@ -36,7 +36,7 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
   const cluster = statusOfReport(status);
-  const reported = reports.flatMap((report) => nodeFindings(report, status.node));
+  const reported = reports.flatMap((report) => nodeFindings(report, status));
   const risks = nodeRisks(cluster.nodes, cluster.fencing.devices > 0);
   // A node's own finding about its disk is more detailed than the status.
   const located = risks
@@ -109,20 +109,39 @@ function absentNodes({ nodes, standing, transport }: StatusReport): NodeFinding[
     });
 }
 
-function nodeFindings({ node, answer }: HealthReports[number], local: StatusReport["node"]): NodeFinding[] {
+/** How a member's build differs from the local one. The view has the feature level even of a node that reports no version. */
+function buildDifference({ node, answer }: HealthReports[number], status: StatusReport): string | undefined {
+  const local = status.node;
+  if (answer !== undefined && answer.version !== local.version)
+    return `This node runs release ${answer.version}, and ${local.name} runs ${local.version}.`;
+
+  const id = status.nodes.find(({ name }) => name === node)?.id;
+  const level = status.standing?.view.members.find((member) => member.id === id)?.featureLevel;
+  if (level === undefined || level === local.featureLevel) return undefined;
+  return `This node runs a release of feature level ${level}, and ${local.name} one of level ${local.featureLevel}.`;
+}
+
+function versionFindings(report: HealthReports[number], status: StatusReport): NodeFinding[] {
+  const difference = buildDifference(report, status);
+  if (difference === undefined) return [];
+
+  const text = `${difference} Install the newer one on both, and restart the node.`;
+  return [{ node: report.node, topic: "version", text, command: "systemctl restart systole" }];
+}
+
+function nodeFindings(report: HealthReports[number], status: StatusReport): NodeFinding[] {
+  const { node, answer } = report;
   if (answer === undefined) {
     const text = "The node did not respond. It is busy, or its release lacks this command. Run it on that node.";
-    return [{ node, topic: "version", text, command: "systole --version" }];
+    return [{ node, topic: "version", text, command: "systole --version" }, ...versionFindings(report, status)];
   }
-  const { version, clockAheadMs, findings } = answer;
+
+  const { clockAheadMs, findings } = answer;
   const found: NodeFinding[] = findings.map(({ topic, text, command }) => ({ node, topic, text, command }));
-  if (version !== local.version) {
-    const text = `This node runs release ${version}, and ${local.name} runs ${local.version}. Install the newer one on both, and restart the node.`;
-    found.push({ node, topic: "version", text, command: "systemctl restart systole" });
-  }
+  found.push(...versionFindings(report, status));
   if (Math.abs(clockAheadMs) > CLOCK_TOLERANCE_MS) {
     const seconds = (Math.abs(clockAheadMs) / 1_000).toFixed(1);
-    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${local.name}. Synchronize both with a time server.`;
+    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${status.node.name}. Synchronize both with a time server.`;
     found.push({ node, topic: "clock", text, command: "timedatectl set-ntp true" });
   }
   return found;

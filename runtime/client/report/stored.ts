@@ -4,7 +4,6 @@ import { join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "../../node/diagnostics/node-report.ts";
@@ -15,6 +14,7 @@ import { realFiles } from "../../node/store/files.ts";
 import { documentAt, historyOf } from "../../node/store/history.ts";
 import { recover } from "../../node/store/recover.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { buildVersion } from "../../os/version.ts";
 import {
   type AgentSources,
   bundledManifest,
@@ -54,7 +54,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   };
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof redactArbiter>[0]) => redactArbiter(setting, sources) };
-  const about = { config, plugins, redactor, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
+  const about = { config, plugins, redactor, cib, plans: [], version: buildVersion(), unit: UNIT };
   return {
     cluster: config.cluster,
     takenEpochMs: Date.now(),

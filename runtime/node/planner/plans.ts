@@ -1,17 +1,17 @@
 // Calls the scheduler with this machine's hash, time zone and clock. Both threads plan through this module.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { nowMs } from "../../os/clock.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { releaseVersion } from "../../os/version.ts";
 import type { Scheduler } from "../../services/controller/effects.ts";
 import { type Disturbance, disturbances } from "../../services/scheduler/explain/disturbances.ts";
 import type { Placement, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 
 /** Equal in both threads, unless another build was installed between their starts: built files are named by their content. */
-export const BUILD = `${SYSTOLE_VERSION} ${new URL(import.meta.url).pathname}`;
+export const BUILD = `${releaseVersion()} ${new URL(import.meta.url).pathname}`;
 
 export function optionsAt(nowEpochSeconds: number): ScheduleOptions {
   return { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone };

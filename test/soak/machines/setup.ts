@@ -3,6 +3,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createKeyFile } from "../../../runtime/node/config/key.ts";
+import { releaseVersion } from "../../../runtime/os/version.ts";
 import type { Cluster } from "./cluster.ts";
 import { configuration, LEDGER_FILE, NFS_EXPORT, NODE_LIMITS, SERVICE_ADDRESS } from "./configuration.ts";
 import { execute, type Guest, type Lab, note, PROJECT } from "./lab.ts";
@@ -30,7 +31,7 @@ export async function offerPackage(lab: Lab, kind: "build" | "release", source: 
   const file = join(directory, "systole.deb");
   mkdirSync(directory, { recursive: true });
   if (ready === undefined) {
-    const version = kind === "release" ? `0.1.0~${RELEASE}` : `0.1.0+soak${Date.now()}`;
+    const version = kind === "release" ? `0.1.0~${RELEASE}` : `${releaseVersion()}+soak${Date.now()}`;
     await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", directory], "", source);
     renameSync(join(directory, `systole_${version}_amd64.deb`), file);
     if (kind === "build") {

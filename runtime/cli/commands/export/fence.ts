@@ -1,7 +1,7 @@
 // Exports a fence device plugin as a single-file fence agent.
 
-import { SYSTOLE_VERSION } from "../../../kernel/release.ts";
 import { SystoleError } from "../../../os/errors.ts";
+import { releaseVersion } from "../../../os/version.ts";
 import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
 import type { Manifest } from "../../../plugin-host/manifests.ts";
 import { genericAdapter } from "../../../standalone/fence-agent/adapter.ts";
@@ -29,8 +29,8 @@ export async function exportFence(
   const bundle = Buffer.from(bytes).toString("base64");
   const { manifest } = await loadDevice(device, bundle).catch(throwAsInvalid);
   const name = agentName(options.as, manifest);
-  const about = `// ${name}: the fence device ${manifest.name} of Systole ${SYSTOLE_VERSION}, ${digestOf(bytes)}. To change it, export it again.`;
-  const exported: Parameters<typeof runAgent>[0] = { name, version: SYSTOLE_VERSION, device: bundle };
+  const about = `// ${name}: the fence device ${manifest.name} of Systole ${releaseVersion()}, ${digestOf(bytes)}. To change it, export it again.`;
+  const exported: Parameters<typeof runAgent>[0] = { name, version: releaseVersion(), device: bundle };
   const script = await standaloneScript("fence-agent", exported);
   const file = writeProgram(directory, name, [about, script], options);
   if (options.json) io.out(`${JSON.stringify({ ok: true, file, device: manifest.name })}\n`);

@@ -1,6 +1,6 @@
 // Exports a resource agent plugin as a single-file OCF agent.
 
-import { SYSTOLE_VERSION } from "../../../kernel/release.ts";
+import { releaseVersion } from "../../../os/version.ts";
 import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
 import { loadAgent } from "../../../standalone/ocf-agent/agent.ts";
 import type { runAgent } from "../../../standalone/ocf-agent/main.ts";
@@ -11,7 +11,7 @@ export async function exportOcf(io: CliIo, options: ExportFlags, agent: string, 
   const bytes = await bundleOf("resource-agent", agent);
   const bundle = Buffer.from(bytes).toString("base64");
   const { name } = (await loadAgent(agent, bundle).catch(throwAsInvalid)).manifest;
-  const about = `// ${name}: the agent ${name} of Systole ${SYSTOLE_VERSION}, ${digestOf(bytes)}. To change it, export it again.`;
+  const about = `// ${name}: the agent ${name} of Systole ${releaseVersion()}, ${digestOf(bytes)}. To change it, export it again.`;
   const exported: Parameters<typeof runAgent>[0] = { name, agent: bundle };
   const script = await standaloneScript("ocf-agent", exported);
   const file = writeProgram(directory, name, [about, script], options);

@@ -1,0 +1,27 @@
+// The version of this program. Its source is package.json; the build adds the commit (runtime/build-version.mjs).
+
+import { readFileSync } from "node:fs";
+
+let cachedVersion: string | undefined;
+
+function readVersion(): string {
+  const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
+  if (!import.meta.url.endsWith(".ts")) return read("./version").trim();
+
+  const manifest: { readonly version: string } = JSON.parse(read("../../package.json"));
+  return manifest.version;
+}
+
+/**
+ * With the commit as SemVer build metadata, such as "1.2.3+1a2b3c4": older nodes accept no new member for it.
+ * Read once, so a node keeps its version when another build is installed.
+ */
+export function buildVersion(): string {
+  cachedVersion ??= readVersion();
+  return cachedVersion;
+}
+
+/** Without the commit, such as "1.2.3". */
+export function releaseVersion(version = buildVersion()): string {
+  return version.replace(/\+.*/, "");
+}

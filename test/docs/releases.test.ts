@@ -1,0 +1,32 @@
+// The manual and the changelog agree with package.json, and with the releases that the upgrade tests run.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
+import { releaseVersion } from "../../runtime/os/version.ts";
+import { RELEASES } from "../releases.ts";
+import { ROOT } from "./pages.ts";
+
+const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
+
+test("the table of releases lists the earlier ones and this one", () => {
+  assert.deepEqual(read("docs/upgrade.md").match(/^\| \d+\.\d+\.\d+ .*/gm), [
+    ...RELEASES.map(({ version, commit, featureLevel }) => `| ${version} | ${commit.slice(0, 7)} | ${featureLevel} |`),
+    `| ${releaseVersion()} | See \`systole --version\` | ${FEATURE_LEVEL} |`,
+  ]);
+});
+
+test("this release has a new version, which the changelog and the lock file name", () => {
+  assert.ok(RELEASES.every(({ version }) => version !== releaseVersion()));
+  assert.equal(/^## (\S+)/m.exec(read("CHANGELOG.md"))?.[1], releaseVersion());
+  assert.equal(JSON.parse(read("package-lock.json")).version, releaseVersion());
+});
+
+test("the manual installs the packages of this release", () => {
+  for (const page of ["install", "pacemaker-tools", "start", "tutorial", "upgrade"]) {
+    const versions = read(`docs/${page}.md`).match(/(?<=\.\/systole[a-z_-]+)\d+\.\d+\.\d+/g);
+    assert.deepEqual(new Set(versions), new Set([releaseVersion()]), page);
+  }
+});
