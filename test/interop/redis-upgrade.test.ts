@@ -1,28 +1,24 @@
-// Tests Redis during a rolling upgrade from 5ee2072. That build is stored next to the project.
+// Tests Redis during a rolling upgrade from 5ee2072.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { networksMissing } from "../lab/network.ts";
+import { releaseMissing, releaseProgram } from "../releases.ts";
 import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
-const PROJECT = join(import.meta.dirname, "../..");
-const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
 const skip =
-  (!existsSync(ARCHIVE) && `missing: ${ARCHIVE}`) ||
+  releaseMissing("5ee2072") ||
   (networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }));
 
 test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
-  const directory = join(cluster.directory, "earlier");
+  const earlier = releaseProgram("5ee2072");
+  const directory = join(cluster.directory, "redis");
   mkdirSync(directory);
-  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
-  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-  const earlier = join(directory, "dist/systole.mjs");
   // The servers of all nodes share this machine's disk, so they persist nothing.
   const file = join(directory, "redis.conf");
   const diskless = 'save ""\nrepl-diskless-sync-delay 0\nrepl-diskless-load swapdb';

@@ -1,9 +1,9 @@
-// Runs the commands of each released build against a current node, and vice versa. The builds are stored next to the project.
+// Runs the commands of each released build against a current node, and vice versa.
 
 import assert from "node:assert/strict";
-import { execFile, execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -12,15 +12,12 @@ import { connectReadOnly } from "../../runtime/web/feed/node-connection.ts";
 import { answerQuery } from "../../runtime/web/queries/table.ts";
 import { readSnapshot } from "../../runtime/web/snapshot.ts";
 import { Cluster, type ClusterNode, type CommandResult, configuration, PROGRAM, WAIT_MS } from "../lab/cluster.ts";
-
-const PROJECT = join(import.meta.dirname, "../..");
-const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);
-const needing = (release: string) => ({ skip: !existsSync(archiveOf(release)) && `missing: ${archiveOf(release)}` });
+import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const LONG_TIMEOUTS = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
-/** The commands of both releases that talk to a node, in an order in which each can succeed. */
+/** The commands of all releases that talk to a node, in an order in which each can succeed. */
 const COMMON = [
   "status",
   "status --json",
@@ -58,16 +55,10 @@ const SINCE_5EE2072 = [
   "report report.tar.gz",
 ];
 
-function unpack(cluster: Cluster, release: string): string {
-  const directory = join(cluster.directory, release);
-  mkdirSync(directory);
-  execFileSync("tar", ["-xzf", archiveOf(release), "-C", directory]);
-  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-  return join(directory, "dist/systole.mjs");
-}
-
 function run(program: string, node: ClusterNode, line: string): Promise<CommandResult> {
-  const options = { cwd: node.directory, env: { ...process.env, SYSTOLE_SOCKET: node.socketPath }, timeout: WAIT_MS };
+  // The first releases have no code cache of their own.
+  const env = { NODE_COMPILE_CACHE: join(node.directory, "cache"), ...process.env, SYSTOLE_SOCKET: node.socketPath };
+  const options = { cwd: node.directory, env, timeout: WAIT_MS };
   return new Promise((resolve) => {
     const child = execFile(process.execPath, [program, ...line.split(" ")], options, (_, out, err) =>
       resolve({ code: child.exitCode, out, err }),
@@ -114,41 +105,48 @@ async function requestWithoutLevel(
   return JSON.parse(line).result;
 }
 
-for (const release of ["ebed24a", "5ee2072"]) {
+for (const { name: release, featureLevel } of RELEASES) {
+  const skip = releaseMissing(release);
   const lines = release === "ebed24a" ? COMMON : [...COMMON, ...SINCE_5EE2072];
 
-  test(`the commands of ${release} work against a node of this release`, needing(release), async (t) => {
+  test(`the commands of ${release} work against a node of this release`, { skip }, async (t) => {
     const cluster = await Cluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
-    const [old, node] = [unpack(cluster, release), await startedNode(cluster, PROGRAM, release)];
+    const [old, node] = [releaseProgram(release), await startedNode(cluster, PROGRAM, release)];
     await allSucceed(old, node, lines);
     assert.match((await run(old, node, "resource why app --json")).out, /"placements":\[\{"resource":"app"/);
-    // Its exit code depends on the state of this machine.
-    if (release !== "ebed24a") assert.ok("findings" in JSON.parse((await run(old, node, "doctor --json")).out));
+    if (release !== "ebed24a") {
+      // Its exit code and other findings depend on the state of this machine.
+      const { out } = await run(old, node, "doctor --json");
+      assert.ok("findings" in JSON.parse(out));
+      assert.doesNotMatch(out, /"topic":"version"/);
+    }
     const status = await requestWithoutLevel(node, "status");
     assert.ok("fencingProblems" in status && "changedAt" in status, "a program keeps the members of 5ee2072");
     await allSucceed(old, node, ["stop"]);
     assert.equal(await cluster.ended(node), 0);
   });
 
-  test(`the commands of this release work against a node of ${release}`, needing(release), async (t) => {
+  test(`the commands of this release work against a node of ${release}`, { skip }, async (t) => {
     const cluster = await Cluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
-    const node = await startedNode(cluster, unpack(cluster, release), release);
+    const node = await startedNode(cluster, releaseProgram(release), release);
     await allSucceed(PROGRAM, node, lines);
     if (release === "ebed24a") await refusesWhatItCannotDo(cluster, node);
-    else await servesTheConsole(node);
+    else await servesTheConsole(node, featureLevel);
     await allSucceed(PROGRAM, node, ["stop"]);
   });
 }
 
 /** The console is upgraded with the package, before its node is restarted. */
-async function servesTheConsole(node: ClusterNode): Promise<void> {
+async function servesTheConsole(node: ClusterNode, featureLevel: number): Promise<void> {
   const reader = await connectReadOnly(node.socketPath);
   try {
     assert.equal((await readSnapshot(reader)).states.nodes["n1"], "online");
     for (const name of ["changes", "events", "fencingReadiness", "links", "plugins", "topology", "whatIf"])
       await answerQuery(reader, name, {});
     await answerQuery(reader, "resource", { id: "app" });
-    await assert.rejects(answerQuery(reader, "incidents", {}), { code: "node-too-old" });
+    const incidents = answerQuery(reader, "incidents", {});
+    if (featureLevel < 5) await assert.rejects(incidents, { code: "node-too-old" });
+    else await incidents;
   } finally {
     reader.close();
   }

@@ -3,16 +3,15 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { LINKS, networksMissing } from "../lab/network.ts";
+import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 
-const PROJECT = join(import.meta.dirname, "../..");
-const RELEASES = join(PROJECT, "../shared/compat");
 const noNft = spawnSync("nft", ["--version"]).error !== undefined && "missing: the program nft (Debian: nftables)";
 const skip = networksMissing() ?? noNft;
 
@@ -90,25 +89,20 @@ test("heartbeat works with a path MTU of 1,280, with the longest names", { skip 
   await largeChangesArrive(cluster);
 });
 
-const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => /^build-\w+\.tar\.gz$/.test(name)) : [];
+/** Later ones send the smaller datagrams themselves. */
+const releases = RELEASES.filter(({ featureLevel }) => featureLevel < 5).map(({ name }) => name);
 
 test("nodes of earlier releases accept the smaller datagrams", {
-  skip: skip || (builds.length === 0 && `missing: ${RELEASES}`),
+  skip: skip || releaseMissing(...releases),
 }, async (t) => {
+  const programs = [...releases.map(releaseProgram), PROGRAM];
   const config = { mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
-  const cluster = await Cluster.create(t, { networks: true, nodes: builds.length + 1, config });
+  const cluster = await Cluster.create(t, { networks: true, nodes: programs.length, config });
   for (const [index, node] of cluster.nodes.entries()) {
     // Their own datagrams of 1,400 bytes need IP fragments.
     for (const link of LINKS.keys()) runOn(cluster, node, `ip link set dev link${link} mtu 1280`);
     dropLargePackets(cluster, node);
-    const build = builds[index];
-    const directory = join(node.directory, "release");
-    if (build !== undefined) {
-      mkdirSync(directory);
-      execFileSync("tar", ["-xzf", join(RELEASES, build), "-C", directory]);
-      symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-    }
-    cluster.start(node, {}, build === undefined ? PROGRAM : join(directory, "dist/systole.mjs"));
+    cluster.start(node, {}, programs[index]);
   }
   await largeChangesArrive(cluster);
 });

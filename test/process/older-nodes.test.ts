@@ -1,15 +1,12 @@
 // Tests a plugin that needs this release, in a cluster that still has a real node of an earlier one.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
-
-const PROJECT = join(import.meta.dirname, "../..");
-const BUILD = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
+import { releaseMissing, releaseProgram } from "../releases.ts";
 
 const agent = (name: string, stop: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
@@ -24,18 +21,14 @@ export default defineResourceAgent({
 });
 `;
 
-const skip = existsSync(BUILD) ? false : `missing: ${BUILD}`;
+const skip = releaseMissing("5ee2072");
 
 test("a plugin that uses newer members of ctx is refused until the older nodes are gone", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2 });
   const [fresh, old] = cluster.nodes;
   assert.ok(fresh && old);
-  const earlier = join(cluster.directory, "earlier");
-  mkdirSync(earlier);
-  assert.equal(spawnSync("tar", ["-xzf", BUILD, "-C", earlier]).status, 0);
-  symlinkSync(join(PROJECT, "node_modules"), join(earlier, "node_modules"));
   cluster.start(fresh);
-  cluster.start(old, {}, join(earlier, "dist/systole.mjs"));
+  cluster.start(old, {}, releaseProgram("5ee2072"));
   await cluster.together(fresh, old);
   const install = async (verb: string, name: string, stop: string, ...flags: string[]) => {
     writeFileSync(join(cluster.directory, `${name}.ts`), agent(name, stop));

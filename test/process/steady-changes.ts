@@ -7,7 +7,7 @@ import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
 /** Minimum interval between changes, because the nodes share their machine. */
-const PAUSE_MS = 100;
+const PAUSE_MS = 400;
 const NAME = "steady-count";
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 

@@ -1,38 +1,23 @@
 // Tests a rolling upgrade: nodes of an earlier release and of this one form one cluster and recover each other's services, while the configuration is changed
 // through each of them.
-// The builds of earlier releases are stored next to the project.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
+import { checkHealth } from "../../runtime/client/diagnostics/doctor.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
+import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 import { SteadyChanges } from "./steady-changes.ts";
-
-const PROJECT = join(import.meta.dirname, "../..");
-const RELEASES = join(PROJECT, "../shared/compat");
-const BUILD = /^build-(\w+)\.tar\.gz$/;
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const LONG_TIMEOUTS = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
-/** A defect of ebed24a, in its own words: after a pause of its main thread, it may apply changes out of order, and then exits. */
-const DIVERGED_AFTER_PAUSE = /The main thread did not turn .*\n(.*\n){0,3}.*"code":"diverged"/;
+/**
+ * A defect of ebed24a, in words that this release does not log: after a pause of its main thread, it may apply changes out of order, and then exits.
+ * A pause of one second is enough, and no setting raises that limit.
+ */
+const DIVERGED_AFTER_PAUSE = /before the pulse has confirmed the view.*\n(.*\n){0,3}.*"code":"diverged"/;
 const ATTEMPTS = 3;
-
-const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => BUILD.test(name)) : [];
-
-/** Unpacks a release where it can resolve its dependencies. */
-function unpack(cluster: Cluster, build: string): string {
-  const directory = join(cluster.directory, "earlier");
-  mkdirSync(directory);
-  const { status, stderr } = spawnSync("tar", ["-xzf", join(RELEASES, build), "-C", directory]);
-  assert.equal(status, 0, String(stderr));
-  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-  return join(directory, "dist/systole.mjs");
-}
 
 async function restart(cluster: Cluster, node: ClusterNode, program: string): Promise<void> {
   cluster.signal(node, "SIGTERM");
@@ -65,10 +50,17 @@ function coordinatorOf(cluster: Cluster, node: ClusterNode): string | undefined 
   return cluster.status(node)?.coordinator;
 }
 
-async function upgradeOneByOne(cluster: Cluster, build: string): Promise<void> {
+/** The nodes in which `doctor` sees another release than that of `node`. */
+async function otherReleases(cluster: Cluster, node: ClusterNode): Promise<string[]> {
+  const findings = await checkHealth(cluster.client(node));
+  return findings
+    .filter(({ topic, command }) => topic === "version" && command === "systemctl restart systole")
+    .map((finding) => finding.node);
+}
+
+async function upgradeOneByOne(cluster: Cluster, earlier: string, featureLevel: number): Promise<void> {
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const earlier = unpack(cluster, build);
 
   for (const node of cluster.nodes) cluster.start(node, {}, earlier);
   await cluster.together(...cluster.nodes);
@@ -79,6 +71,16 @@ async function upgradeOneByOne(cluster: Cluster, build: string): Promise<void> {
   await restart(cluster, three, PROGRAM);
   await changes.goesOn(...cluster.nodes);
   assert.notEqual(coordinatorOf(cluster, one), "n3", "who joined last does not coordinate");
+  assert.deepEqual(await otherReleases(cluster, three), ["n1", "n2"]);
+  assert.equal((await cluster.client(one).call("status", {})).node.featureLevel, featureLevel);
+  if (featureLevel > 1) {
+    const { nodes } = await cluster.client(one).call("checkup", {});
+    assert.equal(
+      nodes.at(-1)?.answer?.version,
+      cluster.client(three).hello.version,
+      "an older node accepts the commit",
+    );
+  }
   await failOver(cluster, three, one, PROGRAM);
 
   await restart(cluster, one, PROGRAM);
@@ -90,20 +92,22 @@ async function upgradeOneByOne(cluster: Cluster, build: string): Promise<void> {
   await restart(cluster, two, PROGRAM);
   await cluster.runs(one, "app", (on) => on === "n2");
   await changes.stop();
+  assert.deepEqual(await otherReleases(cluster, one), []);
 }
 
-if (builds.length === 0) test("nodes of two releases form one cluster", { skip: `missing: ${RELEASES}` }, () => {});
+for (const { name, featureLevel } of RELEASES) {
+  const skip = releaseMissing(name);
 
-for (const build of builds) {
-  test(`nodes of ${BUILD.exec(build)?.[1]} and of this release form one cluster, and each fences the other`, async (t) => {
+  test(`nodes of ${name} and of this release form one cluster, and each fences the other`, { skip }, async (t) => {
+    const earlier = releaseProgram(name);
     for (let attempt = 1; ; attempt += 1) {
       const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
       try {
-        return await upgradeOneByOne(cluster, build);
+        return await upgradeOneByOne(cluster, earlier, featureLevel);
       } catch (error) {
         const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
-        if (!isReleasedDefect || attempt === ATTEMPTS) throw error;
-        t.diagnostic("A node of the earlier release has exited after a pause. Starting over.");
+        if (name !== "ebed24a" || !isReleasedDefect || attempt === ATTEMPTS) throw error;
+        t.diagnostic(`Attempt ${attempt} of ${ATTEMPTS}: a node of ebed24a exited by its known defect. Starting over.`);
         for (const node of cluster.nodes) await cluster.powerOff(node);
       }
     }
