@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
+import { releaseVersion } from "../../runtime/os/version.ts";
 import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
 import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
@@ -34,24 +35,19 @@ const skip =
   layersMissing() ??
   missing({ pcs: "pcs", cibadmin: "pacemaker-cli-utils", openssl: "openssl" });
 
-function build(directory: string, version: string): string {
-  const args = [
-    "--import",
-    "tsx",
-    "runtime/packaging/debian.ts",
-    "--quick",
-    "--version",
-    version,
-    "--folder",
-    directory,
-  ];
-  execFileSync(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
-  const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
-  return join(directory, `systole_${version}_${architecture}.deb`);
-}
+const output = mkdtempSync(join(tmpdir(), "systole-debian-"));
+after(() => rmSync(output, { recursive: true, force: true }));
 
-/** `build` makes this one too. */
-const toolsOf = (directory: string, version: string) => join(directory, `systole-pacemaker-tools_${version}_all.deb`);
+/** The files of both packages, which the first call builds. */
+function packages(): { readonly main: string; readonly tools: string } {
+  const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
+  const main = join(output, `systole_${releaseVersion()}_${architecture}.deb`);
+  const tools = join(output, `systole-pacemaker-tools_${releaseVersion()}_all.deb`);
+
+  const args = ["--import", "tsx", "runtime/packaging/debian.ts", "--quick", "--folder", output];
+  if (!existsSync(tools)) execFileSync(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
+  return { main, tools };
+}
 
 /** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
@@ -112,12 +108,18 @@ function enableWebTls(run: Run): void {
 }
 
 test("the package installs, upgrades while a service runs, and is removed", { skip }, async (t) => {
+  const { main, tools } = packages();
   const { field, one, two, three, run } = await begin(t);
-  const install = (version: string) => run("dpkg", "--force-unsafe-io", "--install", build(field.directory, version));
+  // A minimal host excludes documentation.
+  const install = (file: string) =>
+    run("dpkg", "--path-include=/usr/share/doc/*", "--force-unsafe-io", "--install", file);
   const show = (property: string) => run("systemctl", "show", "--value", `--property=${property}`, "systole");
   const program = () => run("readlink", `/proc/${show("MainPID")}/exe`);
 
-  install("0.1.0");
+  // Indexing the manual pages is slow.
+  run("rm", "-f", "/var/lib/man-db/auto-update");
+  install(main);
+  assert.equal(run("systole", "--version"), readFileSync(join(ROOT, "dist/version"), "utf8").trim());
   assert.equal(show("ActiveState"), "inactive", "there is no configuration yet");
   assert.equal(run("find", "/etc/systemd", "-name", "systole*"), "", "it is not enabled");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
@@ -148,11 +150,14 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   enableWebTls(run);
 
   const before = { node: show("MainPID"), program: program() };
-  assert.match(install("0.1.1"), /systole stop --keep-services && systemctl start systole/);
+  // dpkg takes the same steps for a reinstallation as for a newer version.
+  assert.match(install(main), /systole stop --keep-services && systemctl start systole/);
   assert.deepEqual({ node: show("MainPID"), program: program() }, before, "the node runs on with its files");
   await webShowsNode(run, "https://127.0.0.1:7900", token);
   run("rm", "/etc/systole/console.crt", "/etc/systole/console.key");
-  run("dpkg", "--force-unsafe-io", "--install", toolsOf(field.directory, "0.1.1"));
+  install(tools);
+  for (const name of ["systole", "systole-pacemaker-tools"])
+    run("cmp", join(ROOT, "NOTICE"), `/usr/share/doc/${name}/NOTICE`);
   run(
     "sh",
     "-c",
@@ -184,13 +189,12 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
 
 const lintianMissing = spawnSync("lintian", ["--version"]).status === 0 ? undefined : "missing: lintian";
 
-test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false }, (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "systole-lintian-"));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
+test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false }, () => {
+  const { main, tools } = packages();
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
-  const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, build(directory, "0.1.0")];
-  const { status, stdout, stderr } = spawnSync("lintian", [...args, toolsOf(directory, "0.1.0")], { encoding: "utf8" });
+  const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, main, tools];
+  const { status, stdout, stderr } = spawnSync("lintian", args, { encoding: "utf8" });
   assert.equal(status, 0, stdout + stderr);
 });
 

@@ -11,6 +11,9 @@ import { after, before, test } from "node:test";
 const ROOT = join(import.meta.dirname, "../..");
 const directory = mkdtempSync(join(tmpdir(), "systole-package-"));
 const here = join(directory, "here");
+/** `npx` would add the start of npm to each call. */
+const SYSTOLE = join(here, "node_modules/.bin/systole");
+const TSC = join(here, "node_modules/.bin/tsc");
 const QUIET = ["--prefer-offline", "--no-audit", "--no-fund"];
 /** `npm test` sets many variables that a separate installation must not see. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|INIT_CWD)/.test(name)));
@@ -53,15 +56,16 @@ before(async () => {
 });
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-test("the package contains the runtime, but no tests or sources", { skip }, () => {
+test("the package contains the runtime and NOTICE, but no tests or sources", { skip }, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
   assert.ok(files.length < 1_500, `${files.length} files`);
+  assert.deepEqual(readFileSync(join(here, "node_modules/systole/NOTICE")), readFileSync(join(ROOT, "NOTICE")));
 });
 
 test("the demo fails over", { skip }, async () => {
-  const out = await done(here, "npx", "systole", "demo", "--once", "--json");
+  const out = await done(here, SYSTOLE, "demo", "--once", "--json");
   assert.match(out.trim().split("\n").at(-1) ?? "", /^\{"ok":true/);
 });
 
@@ -79,17 +83,16 @@ console.log(typeof testResourceAgent, await agent.spec.monitor(createFakeWorld()
   assert.match(await done(here, "node", "lamp.mjs"), /^function running/);
   writeFileSync(join(here, "lamp.ts"), text);
   const strict = ["--noEmit", "--strict", "--skipLibCheck", "--target", "es2022", "--types", "node"];
-  await done(here, "npx", "tsc", ...strict, "--module", "nodenext", "lamp.ts");
-  await done(here, "npx", "tsc", ...strict, "--module", "esnext", "--moduleResolution", "bundler", "lamp.ts");
+  await done(here, TSC, ...strict, "--module", "esnext", "--moduleResolution", "bundler", "lamp.ts");
   writeFileSync(join(here, "wrong.ts"), text.replace("params.watts", "params.wats"));
-  const wrong = await run(here, "npx", "tsc", ...strict, "--module", "nodenext", "wrong.ts");
-  assert.equal(wrong.code, 1, "the compiler does look");
+  const wrong = await run(here, TSC, ...strict, "--module", "nodenext", "lamp.ts", "wrong.ts");
+  assert.match(wrong.out, /^wrong\.ts.*'wats'.*\n$/, "the misspelling is the only error");
 });
 
 test("a cluster scenario runs, with its types, and a plugin's rules are checked", { skip }, async () => {
   const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
   const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
-  await done(here, "npx", "systole", "new", "resource-agent", "my-agent");
+  await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
   const project = join(here, "my-agent");
   writeFileSync(join(project, "story.test.ts"), `${story}\n`);
   await done(project, "npm", "run", "types");
@@ -108,7 +111,7 @@ test("a new plugin project is created in the working directory, and its test pas
 });
 
 test("a project installs elsewhere from its own files, and takes a new copy of Systole", { skip }, async () => {
-  await done(here, "npx", "systole", "new", "resource-agent", "traveller");
+  await done(here, SYSTOLE, "new", "resource-agent", "traveller");
   const project = join(here, "traveller");
   await done(project, "npm", "install", ...QUIET);
   assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);
@@ -119,16 +122,18 @@ test("a project installs elsewhere from its own files, and takes a new copy of S
   assert.match(await done(copy, "npm", "test"), /pass [1-9]/);
 
   writeFileSync(join(here, "node_modules/systole/docs/upgraded.md"), "");
-  await done(here, "npx", "systole", "vendor", copy);
+  await done(here, SYSTOLE, "vendor", copy);
   await done(copy, "npm", "install", ...QUIET);
   assert.ok(existsSync(join(copy, "node_modules/systole/docs/upgraded.md")));
 });
 
-test("a global installation from a git URL has the same files", { skip }, async () => {
+test("a global installation from a git URL has the same files, and carries its commit", { skip }, async () => {
   const prefix = join(directory, "global");
+  const commit = (await done(ROOT, "git", "rev-parse", "HEAD")).slice(0, 7);
   await done(directory, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
   const packed = readdirSync(join(here, "node_modules/systole")).sort();
   assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
+  assert.equal((await done(directory, join(prefix, "bin/systole"), "--version")).trim().split("+")[1], commit);
   // This needs esbuild, a dependency that is not bundled.
   await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
 });
