@@ -193,7 +193,9 @@ test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false 
   const { main, tools } = packages();
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
-  const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, main, tools];
+  // These report no errors, and are slow: the first checks the spelling of every string in Node.js and Deno.
+  const omissions = ["--dont-check-part", "binaries/spelling,languages/javascript/embedded"];
+  const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, ...omissions, main, tools];
   const { status, stdout, stderr } = spawnSync("lintian", args, { encoding: "utf8" });
   assert.equal(status, 0, stdout + stderr);
 });
