@@ -15,8 +15,10 @@ const here = join(directory, "here");
 const SYSTOLE = join(here, "node_modules/.bin/systole");
 const TSC = join(here, "node_modules/.bin/tsc");
 const QUIET = ["--prefer-offline", "--no-audit", "--no-fund"];
-/** `npm test` sets many variables that a separate installation must not see. */
-const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|INIT_CWD)/.test(name)));
+/** `npm test` sets many variables that a separate installation must not see. A private registry needs its certificates. */
+const env = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_(?!EXTRA_CA_CERTS)|INIT_CWD)/.test(name)),
+);
 
 interface Ran {
   readonly code: number;
