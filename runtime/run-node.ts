@@ -9,6 +9,7 @@ import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { exitImmediately, nativeProblem, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
+import { watchMarks } from "./os/processes/lost-marks.ts";
 import { claimNode } from "./os/processes/marks.ts";
 import { SpawnerProcess } from "./os/programs/spawner/spawner-process.ts";
 import { resourceStarts } from "./os/programs/spawner/start-queue.ts";
@@ -29,20 +30,25 @@ const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
  * @throws SystoleError when it cannot start.
  */
 export async function runNode(configFile: string, audit?: string): Promise<number> {
-  // Before loading the rest, which takes seconds at normal priority on a busy machine.
-  raisePriority();
   // Whatever the reason for the exit, the network thread may be inside a native library.
   process.on("exit", exitImmediately);
-  const { startNode } = await import("./main.ts");
   const { caseTwinError, loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
+  // Before loading the rest, which takes seconds at normal priority on a busy machine.
+  raisePriority(config);
+  const { startNode } = await import("./main.ts");
   const twins = caseTwinError(config);
   if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
   claimNode(config.stateDirectory);
   adoptOrphans();
+  watchMarks();
   await prepareControlGroups(isDelegated);
   const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
+  if (!config.realTimePriority)
+    node.log.write("info", 'This node runs at ordinary priority, because "realTimePriority" is false.', {
+      code: "ordinary-priority",
+    });
   clearExitReason(config.socket);
   handleSignals(node);
   handleBugs(node);

@@ -9,6 +9,7 @@ import { errorText } from "./errors.ts";
 
 /** A thread's scheduling policy: SCHED_OTHER or SCHED_RR. */
 export type Scheduling =
+  /** New threads and processes do not inherit a negative nice value. */
   | { readonly policy: "ordinary" }
   /** `priority`: 1 to 99, higher first. `inherited`: new threads and processes start with the same policy. */
   | { readonly policy: "real-time"; readonly priority: number; readonly inherited: boolean };
@@ -21,14 +22,17 @@ export const RESOURCE = {
   realTime: 15,
 } as const;
 
-export const NO_LIMIT = 0xffff_ffff_ffff_ffffn;
-
 // Linux: sched.h, sys/wait.h, sys/prctl.h.
 const SCHED_OTHER = 0;
 const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x4000_0000;
 const WNOHANG = 1;
+const WEXITED = 4;
+const WNOWAIT = 0x100_0000;
+const P_ALL = 0;
+const SIGINFO_BYTES = 128;
 const PR_SET_PDEATHSIG = 1;
+const PR_SET_CHILD_SUBREAPER = 36;
 const F_GETFL = 3;
 const F_SETFL = 4;
 
@@ -49,9 +53,9 @@ type Limits = [bigint | number, bigint | number];
 
 interface CLibrary {
   readonly setScheduler: (id: number, policy: number, priority: readonly [number]) => number;
-  readonly priority: (id: number, priority: [number]) => number;
   readonly limit: (pid: number, resource: number, wanted: Limits | null, present: Limits | null) => number;
   readonly waitFor: (pid: number, status: null, options: number) => number;
+  readonly waitId: (type: number, id: number, info: Int32Array, options: number) => number;
   readonly processOption: (option: number, value: number) => number;
   readonly control: (descriptor: number, command: number, flags: number) => number;
   readonly device: (descriptor: number, request: number, value: Int32Array) => number;
@@ -110,9 +114,9 @@ function load(): CLibrary | { readonly problem: string } {
     const c = koffi.load(null);
     return {
       setScheduler: c.func("int sched_setscheduler(int id, int policy, const int *priority)"),
-      priority: c.func("int sched_getparam(int id, _Out_ int *priority)"),
       limit: c.func("int prlimit(int pid, int resource, const uint64_t *wanted, _Out_ uint64_t *present)"),
       waitFor: c.func("int waitpid(int pid, int *status, int options)"),
+      waitId: c.func("int waitid(int type, int id, int *info, int options)"),
       processOption: c.func("int prctl(int option, unsigned long value)"),
       control: c.func("int fcntl(int descriptor, int command, int flags)"),
       device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
@@ -160,14 +164,15 @@ export function setScheduling(threadId: number, scheduling: Scheduling): number 
   const c = library();
   if (c === undefined) return constants.errno.ENOSYS;
   const ordinary = scheduling.policy === "ordinary";
-  const policy = ordinary ? SCHED_OTHER : scheduling.inherited ? SCHED_RR : SCHED_RR | SCHED_RESET_ON_FORK;
+  const flags = !ordinary && scheduling.inherited ? 0 : SCHED_RESET_ON_FORK;
+  const policy = (ordinary ? SCHED_OTHER : SCHED_RR) | flags;
   return c.setScheduler(threadId, policy, [ordinary ? 0 : scheduling.priority]) === 0 ? 0 : c.errno();
 }
 
-/** 0 if the thread is not real-time, is gone, or cannot be queried. */
-export function realTimePriority(threadId: number): number {
-  const priority: [number] = [0];
-  return library()?.priority(threadId, priority) === 0 ? priority[0] : 0;
+/** The soft limit of this process; undefined on failure. */
+export function resourceLimit(resource: number): bigint | undefined {
+  const present: Limits = [0, 0];
+  return library()?.limit(0, resource, null, present) === 0 ? BigInt(present[0]) : undefined;
 }
 
 /** Sets the soft limit of a process (0: this one), capped by the unchanged hard limit. Returns false on failure. */
@@ -193,6 +198,17 @@ export function exitImmediately(code: number): void {
  */
 export function reapChild(pid: number): boolean {
   return library()?.waitFor(pid, null, WNOHANG) === pid;
+}
+
+/** Whether a child is waiting to be reaped. Does not reap it. */
+export function hasZombieChild(): boolean {
+  const info = new Int32Array(new ArrayBuffer(SIGINFO_BYTES));
+  return library()?.waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT) === 0 && info[0] === constants.signals.SIGCHLD;
+}
+
+/** Makes this process the parent of its orphaned descendants, in place of pid 1. Its children do not inherit that. Returns false on failure. */
+export function becomeSubreaper(): boolean {
+  return library()?.processOption(PR_SET_CHILD_SUBREAPER, 1) === 0;
 }
 
 /** Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure. */

@@ -1,12 +1,14 @@
-// Reaps orphaned zombies when the node is pid 1 of a container. Otherwise they pile up until the container can start no more processes.
+// Adopts and reaps orphans. A daemon that detaches from an agent's command thus remains a descendant of the node (processes/lost-marks.ts). As pid 1 of a
+// container, the node gets all other orphans too.
 //
-// Node.js reaps its own children within one turn of the event loop, so a zombie that survives until the next poll is an orphan. Children of worker threads are
-// listed under those threads, so they are never mistaken for orphans.
+// Node.js reaps its own children at each SIGCHLD, so a zombie that survives one is an orphan. Children of worker threads are listed under those threads, so
+// they are never mistaken for orphans.
 
-import { reapChild } from "./native.ts";
-import { processFacts, procText } from "./processes/proc.ts";
+import { becomeSubreaper, hasZombieChild, reapChild } from "./native.ts";
+import { childrenOf, processFacts } from "./processes/proc.ts";
 
-const POLL_INTERVAL_MS = 500;
+/** Batches the signals of many exits. Short, because an agent takes a zombie for a running daemon. */
+const POLL_DELAY_MS = 20;
 
 /** Reaps the zombies that the previous poll saw too, and returns the remaining ones. */
 export function reapOrphans(
@@ -17,19 +19,27 @@ export function reapOrphans(
   return new Set(zombies.filter((pid) => !before.has(pid) || !reap(pid)));
 }
 
-/** Zombie children of the main thread; none if the kernel does not list children. */
+/** Zombie children of the main thread. */
 function zombiesHere(): number[] {
-  const children = procText(`self/task/${process.pid}/children`)?.trim() ?? "";
-  const pids = children === "" ? [] : children.split(" ").map(Number);
-  return pids.filter((pid) => processFacts(pid)?.ended === true);
+  if (!hasZombieChild()) return [];
+  return childrenOf(process.pid)?.filter((pid) => processFacts(pid)?.ended === true) ?? [];
 }
 
-/** Starts polling, if this process is pid 1. */
+/** Does nothing where the orphans could not be reaped: without native calls, or if the kernel does not list children. */
 export function adoptOrphans(): void {
-  if (process.pid !== 1) return;
-  let seen: ReadonlySet<number> = new Set();
-  const reap = (): void => {
-    seen = reapOrphans(seen, zombiesHere(), reapChild);
+  if (childrenOf(process.pid) === undefined || !becomeSubreaper()) return;
+
+  let zombies: ReadonlySet<number> = new Set();
+  let isPollDue = false;
+  const poll = (): void => {
+    isPollDue = false;
+    zombies = reapOrphans(zombies, zombiesHere(), reapChild);
+    if (zombies.size > 0) process.kill(process.pid, "SIGCHLD");
   };
-  setInterval(reap, POLL_INTERVAL_MS).unref();
+
+  process.on("SIGCHLD", () => {
+    if (!isPollDue) setTimeout(poll, POLL_DELAY_MS).unref();
+    isPollDue = true;
+  });
+  poll();
 }

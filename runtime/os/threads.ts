@@ -1,7 +1,7 @@
 // Starts worker threads.
 
 import { Worker, type WorkerOptions } from "node:worker_threads";
-import { startThread } from "./scheduling-priority.ts";
+import { maintainPriority } from "./scheduling-priority.ts";
 
 const SOURCES = {
   pulse: "../node/network/worker.ts",
@@ -21,7 +21,9 @@ export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOp
   return new Worker(code, { ...options, eval: true });
 }
 
-/** At the node's priority. */
+/** At the node's priority without waiting for its next tick: at normal priority, loading the modules takes seconds on a busy machine. */
 export function startWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
-  return startThread(() => startOrdinaryWorker(name, wanted));
+  const worker = startOrdinaryWorker(name, wanted);
+  maintainPriority();
+  return worker;
 }

@@ -61,6 +61,7 @@ export const configSchema = Type.Object(
       ),
     ),
     audit: Type.Optional(path),
+    realTimePriority: flag,
     warnWithoutPriority: flag,
     access: Type.Optional(
       Type.Object(

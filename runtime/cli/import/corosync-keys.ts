@@ -142,9 +142,10 @@ const OTHERS: Readonly<Record<string, Rule>> = {
   ...all("logging", "timestamp fileline function_name blackbox tags", IN_LOG),
   ...all(
     "system",
-    "qb_ipc_type sched_rr priority move_to_root_cgroup allow_knet_handle_fallback",
+    "qb_ipc_type priority move_to_root_cgroup allow_knet_handle_fallback",
     unneeded("Systole sets its priority itself."),
   ),
+  "system.sched_rr": ({ value }) => taken(`"realTimePriority" is ${isOn(value)}.`),
   "system.state_dir": changed(`"stateDirectory" is ${STATE_DIRECTORY}. Each program needs its own.`),
   "resources.watchdog_device": ({ value }) =>
     value === "" || value === "off"

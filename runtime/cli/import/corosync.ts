@@ -76,6 +76,7 @@ export async function importCorosync(text: string, request: ImportRequest, local
     rest: given({
       detectionTimeoutMs: settings.detectionMs,
       quorum: quorumOf(settings),
+      realTimePriority: settings.value("system.sched_rr") === undefined ? undefined : settings.isOn("system.sched_rr"),
       watchdog: device === undefined || device === "" || device === "off" ? undefined : { device },
       log: logOf(settings),
     }),

@@ -17,6 +17,10 @@ export interface HeartbeatSettings {
 
 export type Rule = Judgement | ((words: readonly string[], settings: HeartbeatSettings) => Judgement);
 
+export function isOff(value: string): boolean {
+  return /^(off|no|false|n|0)$/i.test(value);
+}
+
 const NETWORK: Rule = (_words, { droppedLinks }) =>
   droppedLinks === 0
     ? changed(`The nodes send to each other's addresses, on UDP port ${PORT}. Open it between the nodes.`)
@@ -31,7 +35,7 @@ const PING = unsupported(
 const FENCING = unsupported("Write a fence device for each node into the CIB: docs/fencing.md. Two nodes need one.");
 const CLIENTS = unneeded("Only the user that runs the node may use its socket.");
 const PACEMAKER: Rule = ([value = ""]) =>
-  /^(off|no|false|n|0)$/i.test(value)
+  isOff(value)
     ? changed("The services are in the file haresources: systole import haresources")
     : changed("The services are in the CIB. Save it while Heartbeat runs: cibadmin --query > cib.xml");
 
@@ -64,7 +68,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   crm: PACEMAKER,
   pacemaker: PACEMAKER,
   auto_failback: ([value = ""]) =>
-    /^(off|no|false|n|0)$/i.test(value)
+    isOff(value)
       ? changed("After the first start: systole defaults set resource-stickiness INFINITY")
       : unneeded("Services go back to their preferred node, unless the CIB says otherwise."),
   respawn: ([, program = ""]) =>
@@ -89,7 +93,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   apiauth: CLIENTS,
   crm_daemon_dir: unneeded("Systole runs the services itself."),
   crmd_spawns_pengine: unneeded("Systole runs the services itself."),
-  realtime: unneeded("Systole sets its priority itself."),
+  realtime: ([value = ""]) => taken(`"realTimePriority" is ${!isOff(value)}.`),
   rtprio: unneeded("Systole sets its priority itself."),
   coredumps: unneeded("This is for developers of Heartbeat."),
   env: unneeded("This is for programs of Heartbeat."),

@@ -3,7 +3,7 @@
 import { given } from "../../kernel/objects.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
-import { type HeartbeatSettings, heartbeatFindings } from "./heartbeat-keys.ts";
+import { type HeartbeatSettings, heartbeatFindings, isOff } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
 import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-transport.ts";
 import type { LocalHost } from "./local-host.ts";
@@ -51,6 +51,7 @@ export async function importHeartbeat(text: string, request: ImportRequest, loca
   const settings = { ...timesOf(lines), nodes: members.nodes.length, droppedLinks: members.droppedLinks };
   const missing = request.keepsTransport ? missingLinks(settings) : [];
   const watchdog = lastValue(lines, "watchdog");
+  const realTime = lastValue(lines, "realtime");
   const debug = lastValue(lines, "debug") ?? "0";
   return finishNodeFile({
     findings: [...heartbeatFindings(lines, settings, request.keepsTransport ? KEPT : {}), ...defaults(lines, settings)],
@@ -62,6 +63,7 @@ export async function importHeartbeat(text: string, request: ImportRequest, loca
       heartbeatIntervalMs: settings.intervalMs,
       detectionTimeoutMs: settings.detectionMs,
       quorum: members.nodes.length === 2 ? { twoNode: true } : undefined,
+      realTimePriority: realTime === undefined ? undefined : !isOff(realTime),
       watchdog: watchdog === undefined ? undefined : { device: watchdog },
       log: debug === "0" ? undefined : { level: "debug" as const },
     }),

@@ -21,6 +21,7 @@ export interface NodeFile {
     readonly waitForAll?: boolean;
     readonly autoTieBreaker?: boolean;
   };
+  readonly realTimePriority?: boolean;
   readonly watchdog?: { readonly device: string };
   readonly log?: { readonly level?: "debug"; readonly file?: string };
 }

@@ -74,6 +74,8 @@ export interface NodeConfig {
   readonly watchdog: WatchdogSettings;
   /** File that records every use of a permission by a plugin, and every control API request. Default: none. */
   readonly audit?: string;
+  /** Whether the node's threads request real-time scheduling. Default: true. */
+  readonly realTimePriority: boolean;
   /** Whether the status reports a denied scheduling priority as a problem. Default: true. */
   readonly warnWithoutPriority: boolean;
   /** The Unix group of each role. */
@@ -308,6 +310,7 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     quorum: quorum(config, nodes, file),
     ...arbiter(config, file),
     gatherMonitors: config.gatherMonitors ?? true,
+    realTimePriority: config.realTimePriority ?? true,
     warnWithoutPriority: config.warnWithoutPriority ?? true,
     plugins: config.plugins ?? [],
     trustedPlugins: config.trustedPlugins ?? [],

@@ -1,6 +1,7 @@
 // Kills everything that any incarnation of a node has started, services included. Used when the peers count the node as fenced.
 
 import { setTimeout as wait } from "node:timers/promises";
+import { restoreMarks } from "./lost-marks.ts";
 import { markOf, nodeOf, nodesOf } from "./marks.ts";
 import { allPids, processFacts } from "./proc.ts";
 
@@ -24,6 +25,7 @@ function processesOf(nodes: ReadonlySet<number>): number[] {
 export async function killNodeProcesses(stateDirectory: string): Promise<void> {
   const nodes = nodesOf(stateDirectory);
   for (let scan = 0; scan < MAX_SCANS; scan += 1) {
+    restoreMarks();
     const left = processesOf(nodes);
     if (left.length === 0) return;
     for (const pid of left) {

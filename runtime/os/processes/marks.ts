@@ -184,12 +184,6 @@ export function startMarked<Started>(mark: Mark | undefined, start: () => Starte
   }
 }
 
-/** Restores the node's mark on a leftover process that has lost it: su and runuser reset all limits. */
-export function markLeftover(pid: number): void {
-  const node = claimNode();
-  if (node !== undefined && markOf(pid) === undefined) markProcess(pid, node * SERVICES);
-}
-
 export function markProcess(pid: number, mark: Mark): void {
   setResourceLimit(pid, RESOURCE.locks, BigInt(mark));
 }

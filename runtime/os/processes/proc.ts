@@ -91,3 +91,8 @@ export function threadsOf(pid: number | "self"): number[] {
     return [];
   }
 }
+
+/** The children of one thread. Those of the main thread include adopted orphans. Undefined if it is gone, or the kernel does not list children. */
+export function childrenOf(pid: number, thread = pid): number[] | undefined {
+  return procText(`${pid}/task/${thread}/children`)?.split(" ").filter(Boolean).map(Number);
+}

@@ -1,4 +1,4 @@
-// Starts one service or program in this process, with its mark and priority and in a session of its own. The node and its spawner both use this.
+// Starts one service or program in this process, with its mark, at ordinary priority and in a session of its own. The node and its spawner both use this.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,7 +6,7 @@ import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { type Mark, startMarked } from "../processes/marks.ts";
 import { processFacts } from "../processes/proc.ts";
-import { startAs } from "../scheduling-priority.ts";
+import { startUnprotected } from "../scheduling-priority.ts";
 import { discardOutput } from "./leftover-output.ts";
 import type { ProgramStart } from "./user.ts";
 
@@ -61,12 +61,12 @@ function spawnProcess(request: ChildRequest): ChildProcess {
   if (request.role === "service") {
     const { mark, output } = request;
     return startMarked(mark, () =>
-      startAs("service", () => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
+      startUnprotected(() => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
     );
   }
   // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
   const stdin = request.hasInput ? "pipe" : "ignore";
-  return startAs("program", () => spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }));
+  return startUnprotected(() => spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }));
 }
 
 /** Call at the exit. */

@@ -3,6 +3,7 @@
 import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText, systemCode } from "../errors.ts";
+import { trackProgram } from "../processes/lost-marks.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
 import { isInstalled, visibleStats } from "./find-program.ts";
@@ -67,7 +68,11 @@ export async function startChild(
 ): Promise<Child> {
   signal.throwIfAborted();
   try {
-    return await (resource === undefined ? spawnChild(request) : resourceStarts.start(request, { resource, signal }));
+    const child = await (resource === undefined
+      ? spawnChild(request)
+      : resourceStarts.start(request, { resource, signal }));
+    if (request.role === "program") trackProgram(child);
+    return child;
   } catch (cause) {
     signal.throwIfAborted();
     throw Object.assign(startError(program, request.directory, cause, request.env["PATH"]), { cause });

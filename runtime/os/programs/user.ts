@@ -1,4 +1,4 @@
-// Runs programs as another user. `setpriv` changes user and groups and then execs the program, which therefore keeps its pid, limits and scheduling priority.
+// Runs programs as another user. `setpriv` changes user and groups and then execs the program, which therefore keeps its pid and limits.
 //
 // Source: setpriv(1) of util-linux; passwd(5).
 

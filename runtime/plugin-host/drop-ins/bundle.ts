@@ -9,7 +9,7 @@ import { Compile } from "typebox/schema";
 import { given } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
-import { startAs } from "../../os/scheduling-priority.ts";
+import { startUnprotected } from "../../os/scheduling-priority.ts";
 import { markClosed } from "../package/closed.ts";
 import { ownershipProblem } from "../package/ownership.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
@@ -132,7 +132,7 @@ async function runBundler(
     signal,
   } as const;
   const { error, stdout } = await new Promise<{ error: unknown; stdout: string }>((resolve) => {
-    startAs("service", () => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
+    startUnprotected(() => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
   });
   const response: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
   if (Compile(resultSchema).Check(response)) return response;

@@ -6,7 +6,6 @@ import { type ExecFileOptions, execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { errorText } from "../../os/errors.ts";
-import { startAs } from "../../os/scheduling-priority.ts";
 
 const BUBBLEWRAP = "/usr/bin/bwrap";
 const SETPRIV = "/usr/bin/setpriv";
@@ -27,12 +26,10 @@ const probed = new Map<string, Promise<Bubblewrap>>();
 
 function run(program: string, args: readonly string[], options: ExecFileOptions): Promise<string> {
   return new Promise((resolve, reject) => {
-    startAs("plugin", () =>
-      execFile(program, args, { ...options, encoding: "utf8", timeout: PROBE_TIMEOUT_MS }, (error, stdout) => {
-        if (error === null) resolve(stdout);
-        else reject(error);
-      }),
-    );
+    execFile(program, args, { ...options, encoding: "utf8", timeout: PROBE_TIMEOUT_MS }, (error, stdout) => {
+      if (error === null) resolve(stdout);
+      else reject(error);
+    });
   });
 }
 

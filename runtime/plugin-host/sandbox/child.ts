@@ -2,10 +2,9 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import { constants } from "node:os";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
-import { startAs } from "../../os/scheduling-priority.ts";
+import { startUnprotected } from "../../os/scheduling-priority.ts";
 import { debuggerAddress } from "./debugging.ts";
 import type { GuestProgram } from "./program.ts";
 import { LINE_LIMIT_BYTES } from "./wire.ts";
@@ -50,16 +49,17 @@ export class GuestChild {
     this.#listener = listener;
     const [command, ...args] = program.command;
     const executable = program.executable === undefined ? undefined : openSync(program.executable, "r");
+    const start = (): ChildProcess =>
+      spawn(command, args, {
+        cwd: directory,
+        env: program.env,
+        stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"],
+        detached: true,
+        ...program.user,
+      });
     try {
-      this.#child = startAs("plugin", () =>
-        spawn(command, args, {
-          cwd: directory,
-          env: program.env,
-          stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"],
-          detached: true,
-          ...program.user,
-        }),
-      );
+      // Failover needs the plugins, so they share the node's OOM score, unless they can start processes by themselves.
+      this.#child = program.confinement === "sandboxed" ? start() : startUnprotected(start);
     } finally {
       if (executable !== undefined) closeSync(executable);
     }
@@ -156,10 +156,7 @@ export class GuestChild {
     this.#child.stdin?.destroy();
     this.#child.stdout?.destroy();
     const output = oneLine(this.#stderr.toString("utf8"), 300);
-    // The kernel's CPU limit for real-time processes. Under bubblewrap, the signal arrives as an exit code.
-    const exceededCpuLimit = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
-    if (exceededCpuLimit) this.#killReason ??= "exceeded its CPU time limit, as in an endless loop";
-    // V8 may detect that before the node does.
+    // V8 may detect a lack of memory before the node does.
     if (this.#stderr.includes("<--- Last few GCs --->"))
       this.#killReason ??= "ran out of memory: it used more than its memoryLimitMiB";
     const how = signal === null ? `ended with exit code ${code ?? -1}` : `was ended by ${signal}`;

@@ -1,5 +1,5 @@
 // The spawner's program: starts processes for a node, and relays their input, output and exit. It decides nothing.
-// Arguments: the protocol, the node's pid, and the OOM score of services if the node has raised its priority.
+// Arguments: the protocol, the node's pid, and the node's CPU priority (`GrantedPriority`).
 
 import { closeSync, constants, openSync, readlinkSync } from "node:fs";
 import { Socket } from "node:net";
@@ -7,14 +7,14 @@ import type { Readable } from "node:stream";
 import { concurrencyLimit } from "../../concurrency.ts";
 import { errorText, systemCode } from "../../errors.ts";
 import { dieWithParent } from "../../native.ts";
-import { raiseSpawnerPriority } from "../../scheduling-priority.ts";
+import { raisePriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, spawnChild } from "../child.ts";
 import { type FromSpawner, type OutputName, PROTOCOL, type ToChild, type ToSpawner } from "./protocol.ts";
 
 /** More than a pipe holds. So much is relayed unasked after the exit, because a busy node may not ask before the output times out. */
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 
-const [protocol, nodePid, oomScore] = process.argv.slice(2);
+const [protocol, nodePid, cpuPriority] = process.argv.slice(2);
 const children = new Map<number, Child>();
 /** Each start is reported before the next can block. */
 const oneAtATime = concurrencyLimit(1);
@@ -89,7 +89,7 @@ if (protocol !== PROTOCOL || !dieWithParent() || `${process.ppid}` !== nodePid) 
 // Throws where the node's descriptors are hidden. The node then starts its processes itself.
 readlinkSync(`/proc/${nodePid}/fd/0`);
 process.title = "systole-spawner";
-if (oomScore !== undefined) raiseSpawnerPriority(oomScore);
+raisePriority({ realTimePriority: cpuPriority !== "ordinary" });
 process.on("message", (message: ToSpawner) => {
   if (message.kind === "start") return void oneAtATime(() => start(message.id, message.request));
   const child = children.get(message.id);

@@ -5,7 +5,7 @@ import { Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { errorText } from "../../errors.ts";
 import { allPids, processFacts } from "../../processes/proc.ts";
-import { serviceOomScore, startAs, trackProgram } from "../../scheduling-priority.ts";
+import { grantedPriority, startUnprotected } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, killGroup } from "../child.ts";
 import { discardOutput } from "../leftover-output.ts";
 import { type FromSpawner, PROTOCOL, type ToSpawner } from "./protocol.ts";
@@ -50,10 +50,10 @@ export class SpawnerProcess implements Spawner {
 
   constructor(onEnd: OnSpawnerEnd, { idleMs = IDLE_MS, stuckMs = STUCK_MS } = {}) {
     this.#onEnd = onEnd;
-    const oomScore = serviceOomScore();
-    const args = [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`];
-    this.#process = startAs("plugin", () =>
-      spawn(process.execPath, oomScore === undefined ? args : [...args, oomScore], {
+    const args = [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"];
+    // It protects itself, and passes on to its children what it started with.
+    this.#process = startUnprotected(() =>
+      spawn(process.execPath, args, {
         cwd: "/",
         env: {},
         stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -169,10 +169,7 @@ export class SpawnerProcess implements Spawner {
     }
     const child = new RemoteChild(start.request, message, (toChild) => this.#send({ id, ...toChild }));
     this.#children.set(id, child);
-    if (child.isProgram) {
-      this.#await(1);
-      trackProgram(child.pid, child.exited);
-    }
+    if (child.isProgram) this.#await(1);
     start.resolve(child);
   }
 

@@ -1,14 +1,11 @@
-// Tests the mark that identifies a node's processes: it is inherited, and restored where it was removed.
+// Tests the mark that identifies a node's processes, and its inheritance.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { claimNode, markOf, newMark, nodeOf, nodesWith, startMarked } from "../../../../runtime/os/processes/marks.ts";
 import { findService, TOKEN_NAME } from "../../../../runtime/os/processes/service-search.ts";
-import { raisePriority, startAs } from "../../../../runtime/os/scheduling-priority.ts";
-import { eventually } from "../../../eventually.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
 const node = claimNode();
@@ -36,24 +33,6 @@ test("a service has its own number from the start, shared by all its descendants
   } finally {
     child.kill("SIGKILL");
     process.kill(inner, "SIGKILL");
-  }
-});
-
-const first = raisePriority().cpu === "real-time";
-const noUser = !first ? "missing: root" : existsSync("/usr/sbin/runuser") ? skip : "missing: runuser";
-
-test("what a program starts through runuser, which resets all limits, is marked again", { skip: noUser }, async () => {
-  const hidden = "runuser -u root -- setsid env -i sh -c 'echo $$; exec sleep 1000' & read end";
-  const program = startAs("program", () =>
-    spawn("sh", ["-c", hidden], { detached: true, stdio: ["pipe", "pipe", "ignore"] }),
-  );
-  const service = Number(String((await once(program.stdout, "data"))[0]));
-  program.stdin.end();
-  try {
-    await eventually(() => markOf(service) !== undefined, "the service is marked");
-    assert.equal(nodeOf(markOf(service) ?? 0), node);
-  } finally {
-    process.kill(service, "SIGKILL");
   }
 });
 

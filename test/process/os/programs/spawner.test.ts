@@ -9,12 +9,10 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { realTimePriority } from "../../../../runtime/os/native.ts";
 import { claimNode, markOf } from "../../../../runtime/os/processes/marks.ts";
 import { allPids, isAlive, processFacts, procText } from "../../../../runtime/os/processes/proc.ts";
 import { type RunContext, runCommand, startChild } from "../../../../runtime/os/programs/run.ts";
 import { resourceStarts, StartQueue } from "../../../../runtime/os/programs/spawner/start-queue.ts";
-import { raisePriority } from "../../../../runtime/os/scheduling-priority.ts";
 import { createCalls } from "../../../../runtime/plugin-host/calls/calls.ts";
 import { repeatedAfterSpawnerLoss } from "../../../../runtime/plugin-host/calls/spawner-loss.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
@@ -25,8 +23,6 @@ import { eventually } from "../../../eventually.ts";
 import { freshSpawner, PATIENCE, startedBy } from "./spawner-fixture.ts";
 
 const LIMIT = { timeout: 90_000 };
-const oomScoreBefore = procText("self/oom_score_adj");
-const { cpu, problem } = raisePriority();
 claimNode();
 
 const root = mkdtempSync(join(tmpdir(), "spawner-"));
@@ -123,24 +119,6 @@ test("a service writes to its log file, is reaped, and its exit status is report
   );
   await assert.rejects(daemons.of("c").start("no-such-program"), { code: "not-installed" });
   assert.equal(daemons.has("c"), false);
-});
-
-test("priorities and OOM scores are those of the node's own children", {
-  ...LIMIT,
-  skip: cpu !== "real-time" && problem,
-}, async (t) => {
-  const { spawner, daemons } = await setUp(t);
-  const service = await daemons.of("a").start("sleep", ["100"]);
-  assert.equal(realTimePriority(service.pid), 0);
-  assert.equal(procText(`${service.pid}/oom_score_adj`), oomScoreBefore);
-  assert.equal(realTimePriority(spawner.pid), realTimePriority(process.pid));
-  assert.equal(procText(`${spawner.pid}/oom_score_adj`), procText("self/oom_score_adj"));
-
-  // Another test's node may demote one of them by mistake, hence the retry.
-  await until(async () => (await sh("cut -d' ' -f40 /proc/$$/stat")).stdout === "7\n", "a program has its priority");
-  const leftover = Number((await sh("sleep 100 >/dev/null 2>&1 & echo $!")).stdout);
-  t.after(() => process.kill(leftover, "SIGKILL"));
-  await until(() => realTimePriority(leftover) === 0, "the leftover is demoted");
 });
 
 test("an idle spawner ends, and a leftover can still write to its pipe", LIMIT, async (t) => {
