@@ -31,7 +31,7 @@ export async function freshSpawner(limits: { idleMs?: number; stuckMs?: number }
     },
   });
   const other = async () => [await startedBy()].find((parent) => parent !== process.pid);
-  const pid = await eventually(other, "the spawner is ready", PATIENCE);
+  const pid = await eventually(other, "the spawner is ready");
   const end = () => eventually(() => hasEnded, "the spawner has ended", PATIENCE);
   return {
     pid,

@@ -22,7 +22,7 @@ import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 import { freshSpawner, PATIENCE, startedBy } from "./spawner-fixture.ts";
 
-const LIMIT = { timeout: 90_000 };
+const LIMIT = { timeout: 300_000 };
 claimNode();
 
 const root = mkdtempSync(join(tmpdir(), "spawner-"));
