@@ -58,7 +58,16 @@ async function begin(t: TestContext) {
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
   const run = (program: string, ...args: string[]) => machines.run(one, program, ...args);
+  await eventually(() => hasBooted(run), "the machine of n1 has booted");
   return { field, one, two, three, run };
+}
+
+function hasBooted(run: Run): boolean {
+  try {
+    return run("systemctl", "is-active", "multi-user.target") === "active";
+  } catch {
+    return false;
+  }
 }
 
 function cluster(field: Cluster, home: ClusterNode): string {
