@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
@@ -12,8 +12,9 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { readKeyFile } from "../../runtime/node/config/key.ts";
 import { networkStart } from "../../runtime/node/network/worker-settings.ts";
-import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { Cluster, type ClusterNode, processesOf } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import type { Talk } from "./backends-talker.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
@@ -31,7 +32,7 @@ const DEFAULT_SECONDS = 5;
 
 /** Three nodes on a backend. */
 interface Testbed {
-  readonly field: Cluster;
+  readonly cluster: Cluster;
   /** Command prefix that runs a program in the node's namespaces. */
   enter(node: ClusterNode): readonly string[];
   /** Parent process of the backend's daemons on that node. */
@@ -50,7 +51,7 @@ interface Figures {
 async function onNetworks(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<Testbed> {
   const cluster = await Cluster.create(t, { networks: true, config: { detectionTimeoutMs: 1_000, ...config } });
   return {
-    field: cluster,
+    cluster,
     enter: ({ id }) => cluster.networks?.enter(id) ?? [],
     lose: (node) => cluster.signal(node, "SIGKILL"),
   };
@@ -58,27 +59,27 @@ async function onNetworks(t: TestContext, config: Readonly<Record<string, unknow
 
 async function onHeartbeat(t: TestContext): Promise<Testbed> {
   const testbed = await onNetworks(t, {});
-  const { directory, nodes } = testbed.field;
+  const { directory, nodes } = testbed.cluster;
   const parameters = { haCf: join(directory, "ha.cf"), authkeys: join(directory, "authkeys") };
   const names = nodes.map(({ name }) => name).join(" ");
   writeFileSync(parameters.haCf, `keepalive 1\ndeadtime 10\nbcast link0\nbcast link1\nnode ${names}\n`);
   writeFileSync(parameters.authkeys, "auth 1\n1 sha1 secret\n", { mode: 0o600 });
-  for (const node of nodes) testbed.field.configure(node, { transport: { name: "heartbeat", parameters } });
+  for (const node of nodes) testbed.cluster.configure(node, { transport: { name: "heartbeat", parameters } });
   return testbed;
 }
 
 async function onCorosync(t: TestContext): Promise<Testbed> {
-  const lab = new CorosyncLab(3, "--no-pacemaker");
+  const lab = new CorosyncRing(3, "--no-pacemaker");
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000 };
   const cluster = await Cluster.create(t, {
-    machines: (node, command) => [...lab.enter(node.name), ...command],
+    machines: machinesOf(lab),
     config,
   });
   t.after(() => lab.remove());
   return {
-    field: cluster,
+    cluster,
     enter: ({ name }) => lab.enter(name),
-    daemons: ({ name }) => Number(readFileSync(join(lab.folder, "cluster", name, "pid"), "utf8")),
+    daemons: ({ name }) => Number(lab.pid(name)),
     lose: ({ name }) => void lab.run("cut", name),
     mend: ({ name }) => void lab.run("heal", name),
   };
@@ -91,7 +92,7 @@ const BACKENDS: Readonly<Record<string, (t: TestContext) => Promise<Testbed>>> =
 };
 
 /** CPU milliseconds per second of a node and its daemons. */
-async function idle({ field: cluster, daemons }: Testbed, seconds: number): Promise<number> {
+async function idle({ cluster, daemons }: Testbed, seconds: number): Promise<number> {
   const pids: number[] = [];
   for (const node of cluster.nodes) {
     pids.push(...(await processesOf(cluster, node, "systole.mjs")).slice(0, 1));
@@ -104,7 +105,7 @@ async function idle({ field: cluster, daemons }: Testbed, seconds: number): Prom
   return ((ran() - before) / cluster.nodes.length / (performance.now() - beganMs)) * 1_000;
 }
 
-async function detection({ field: cluster, lose, mend }: Testbed): Promise<number> {
+async function detection({ cluster, lose, mend }: Testbed): Promise<number> {
   const [one, two, victim] = cluster.nodes;
   if (one === undefined || two === undefined || victim === undefined) return Number.NaN;
   const beganMs = performance.now();
@@ -116,7 +117,7 @@ async function detection({ field: cluster, lose, mend }: Testbed): Promise<numbe
   return tookMs;
 }
 
-async function messages({ field: cluster, enter }: Testbed, seconds: number): Promise<number> {
+async function messages({ cluster, enter }: Testbed, seconds: number): Promise<number> {
   const talkers = cluster.nodes.map((node) => {
     const program = [...REALTIME, process.execPath, "--import", import.meta.resolve("tsx"), TALKER];
     const [command = "", ...args] = [...enter(node), ...program];
@@ -141,7 +142,7 @@ async function messages({ field: cluster, enter }: Testbed, seconds: number): Pr
 }
 
 async function measure(testbed: Testbed, settleSeconds: number, seconds: number): Promise<Figures> {
-  const { field: cluster } = testbed;
+  const { cluster } = testbed;
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const detectionMs = await detection(testbed);
@@ -157,7 +158,7 @@ async function measure(testbed: Testbed, settleSeconds: number, seconds: number)
 
 /** Prints each round, and the medians as a table. */
 export async function benchBackends(options: readonly string[]): Promise<void> {
-  const missing = corosyncMissing();
+  const missing = requires(...COROSYNC);
   if (missing !== false) {
     process.stdout.write(`The backends cannot be measured here: ${missing}\n`);
     return;

@@ -18,7 +18,7 @@ import { PROGRAM } from "../lab/cluster.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
-import { raisePriority } from "./with-field.ts";
+import { raisePriority } from "./with-cluster.ts";
 
 const WAIT_MS = 120_000;
 const LARGE_RESOURCES = 1_000;

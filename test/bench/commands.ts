@@ -8,14 +8,14 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { missing } from "../interop/fence-harness.ts";
 import { configuration, PROGRAM } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { dummies } from "./live-pacemaker.ts";
 import { numberOption } from "./options.ts";
-import { withCluster } from "./with-field.ts";
+import { withCluster } from "./with-cluster.ts";
 
 const NODES = 3;
 /** bash takes the times, so that they do not include entering a node's namespaces. */
@@ -84,12 +84,12 @@ function ourCommands(socket: string): Command[] {
 }
 
 /** Returns once all resources run. */
-function pacemakerCommands(lab: CorosyncLab, resources: number): Command[] {
+function pacemakerCommands(lab: CorosyncRing, resources: number): Command[] {
   const shell = (script: string) => lab.run("exec", "n1", "sh", "-c", script);
   const waitFor = (condition: string) => shell(`for i in $(seq 180); do ${condition} && exit; sleep 1; done; exit 1`);
   waitFor("crm_mon -1 | grep -q 'Online: . n1 n2 n3'");
   shell("crm_attribute --type crm_config --name stonith-enabled --update false");
-  const file = join(lab.folder, "resources.xml");
+  const file = join(lab.directory, "resources.xml");
   writeFileSync(file, `<resources>${dummies(resources, "pacemaker", "Dummy")}</resources>`);
   lab.run("exec", "n1", "cibadmin", "--replace", "--scope", "resources", "--xml-file", file);
   waitFor(`[ $(crm_mon -1 | grep -c Started) = ${resources} ]`);
@@ -106,9 +106,9 @@ export async function benchCommands(options: readonly string[]): Promise<void> {
   const rounds = numberOption(options, "rounds", 21);
   const skipped = options.includes("--alone")
     ? "--alone"
-    : corosyncMissing() || missing({ pacemakerd: "pacemaker", pcs: "pcs" });
+    : requires(...COROSYNC, { pacemakerd: "pacemaker", pcs: "pcs" });
   if (skipped) process.stdout.write(`Pacemaker beside it: skipped, ${skipped}\n`);
-  const lab = skipped ? undefined : new CorosyncLab(NODES);
+  const lab = skipped ? undefined : new CorosyncRing(NODES);
   try {
     const theirs = lab === undefined ? [] : pacemakerCommands(lab, resources);
     await withCluster({ nodes: NODES }, async (cluster, [{ node, client }]) => {

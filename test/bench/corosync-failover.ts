@@ -1,13 +1,12 @@
 // Benchmarks failover on Corosync. Systole and Pacemaker share the same daemons, each with its own Dummy, so both learn of the same machine failure from the
 // same ring.
 
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { CorosyncLab } from "../interop/corosync-lab.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 
@@ -27,15 +26,15 @@ function dummy(who: Manager): string {
 const PREFER = `<rsc_location id="prefer" rsc="app" node="${VICTIM}" score="50"/>`;
 
 class Race {
-  readonly #lab: CorosyncLab;
+  readonly #lab: CorosyncRing;
 
-  constructor(lab: CorosyncLab) {
+  constructor(lab: CorosyncRing) {
     this.#lab = lab;
   }
 
   /** Checks for the state file of that cluster's Dummy on the node. */
   #runs(who: Manager, node: string): boolean {
-    const pid = readFileSync(join(this.#lab.folder, "cluster", node, "pid"), "utf8").trim();
+    const pid = this.#lab.pid(node);
     return existsSync(`/proc/${pid}/root${STATE[who]}`);
   }
 
@@ -74,10 +73,10 @@ class Race {
 export async function benchCorosyncFailover(runs: number): Promise<void> {
   // A test cluster needs a test context, which guarantees its cleanup.
   await test("failover on corosync daemons", async (t) => {
-    const lab = new CorosyncLab(3, "--token", `${TOKEN_MS}`, "--token-coefficient", "0");
+    const lab = new CorosyncRing(3, "--token", `${TOKEN_MS}`, "--token-coefficient", "0");
     const config = { transport: { name: "corosync" }, detectionTimeoutMs: TOKEN_MS };
     const cluster = await Cluster.create(t, {
-      machines: (node, command) => [...lab.enter(node.name), ...command],
+      machines: machinesOf(lab),
       config,
     });
     t.after(() => lab.remove());

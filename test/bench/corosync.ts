@@ -3,7 +3,8 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 import { reportComparison } from "./comparison.ts";
 import { benchCorosyncFailover } from "./corosync-failover.ts";
 import { median, percentile } from "./figures.ts";
@@ -45,7 +46,7 @@ function formatFigures(who: string, rounds: readonly Figures[]): string {
 
 /** Compares throughput with C, then failover with Pacemaker. */
 export async function benchCorosync(options: readonly string[]): Promise<void> {
-  const missing = corosyncMissing();
+  const missing = requires(...COROSYNC);
   if (missing !== false) {
     process.stdout.write(`Corosync cannot be measured here: ${missing}\n`);
     return;
@@ -58,9 +59,9 @@ export async function benchCorosync(options: readonly string[]): Promise<void> {
 
 /** Prints both medians and their ratio. */
 function benchMessages(rounds: number): void {
-  const lab = new CorosyncLab(3, "--no-pacemaker", "--transport", "udpu");
+  const lab = new CorosyncRing(3, "--no-pacemaker", "--transport", "udpu");
   try {
-    const compiled = join(lab.folder, "corosync-beside");
+    const compiled = join(lab.directory, "corosync-beside");
     const compiler = spawnSync("cc", ["-O2", "-o", compiled, BESIDE, "-l:libcpg.so.4", "-lpthread"]);
     if (compiler.status !== 0) process.stdout.write("C beside it: skipped, there is no C compiler (Debian: gcc)\n");
     const ours: Figures[] = [];

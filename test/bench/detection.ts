@@ -9,10 +9,10 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
 import { type Cluster, configuration } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
 import { numberOption, numbersOption } from "./options.ts";
-import { type Member, raisePriority, withCluster } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 /** Until then, the startup of the last clusters disturbs the others. */
 const SETTLE_MS = 30_000;
@@ -57,8 +57,8 @@ function withAll([trial, ...rest]: readonly Trial[], measure: (all: Counted[]) =
 
 /** Prints a line for each load, detection timeout and loss rate. */
 export async function benchDetection(options: readonly string[]): Promise<void> {
-  const lacking = networksMissing();
-  if (lacking !== undefined) throw new Error(lacking);
+  const lacking = requires("namespaces");
+  if (lacking) throw new Error(lacking);
   const minutes = numberOption(options, "minutes", 10);
   const trials = numbersOption(options, "detection", [100, 200, 300, 500]).flatMap((detectionTimeoutMs) =>
     numbersOption(options, "loss", [0, 5, 20]).map((percent) => ({ detectionTimeoutMs, percent })),

@@ -6,7 +6,8 @@ import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { freePort } from "../free-port.ts";
-import { ADDRESS, FenceHarness, missing } from "../interop/fence-harness.ts";
+import { ADDRESS, FenceHarness } from "../interop/fence-harness.ts";
+import { requires } from "../lab/requires.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { cpuTimeMs } from "./processes.ts";
@@ -72,7 +73,7 @@ export async function benchFence(options: readonly string[]): Promise<void> {
   line("medians in ms", "status", "reboot", "processor time of a status", "theirs: status", "theirs: reboot");
   line("---", "---", "---", "---", "---", "---");
   for (const rival of RIVALS) {
-    const reason = missing(rival.needs);
+    const reason = requires("../shared/lab", rival.needs);
     if (reason === false) line(rival.label, ...(await measure(rival, rounds)));
     else line(rival.label, reason);
   }

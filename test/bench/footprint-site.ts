@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";
 import { eventually } from "../eventually.ts";
 import { LAB } from "../interop/fence-harness.ts";
-import { Lab, type Manager, NODES } from "../interop/lab/lab.ts";
 import { pairs } from "../lab/cluster.ts";
+import { type Manager, NODES, Testbed } from "../lab/testbed.ts";
 import type { Scope } from "../scope.ts";
 import type { Machine } from "./footprint-usage.ts";
 
@@ -73,16 +73,16 @@ export function machineName(manager: Manager, node: string): string {
 /** A cluster of three nodes that runs the workload. */
 export class Site {
   readonly manager: Manager;
-  readonly #lab: Lab;
+  readonly #lab: Testbed;
 
-  private constructor(lab: Lab) {
+  private constructor(lab: Testbed) {
     this.manager = lab.manager;
     this.#lab = lab;
   }
 
   /** Without `detectionMs`, the manager has its default. */
   static async start(scope: Scope, manager: Manager, detectionMs: number | undefined): Promise<Site> {
-    const lab = await Lab.start(scope, manager, upOptions(manager, detectionMs));
+    const lab = await Testbed.start(scope, manager, upOptions(manager, detectionMs));
     for (const node of NODES) await lab.sh(node, PREPARATION);
     const all = `<configuration><resources>${RESOURCES[manager]}</resources><constraints>${CONSTRAINTS}</constraints></configuration>`;
     await lab.sh(ACTIVE_NODE, `cibadmin --modify --xml-text '${all}'`);

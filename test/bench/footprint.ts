@@ -4,9 +4,8 @@
 import { execFileSync } from "node:child_process";
 import { delimiter, join, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { corosyncMissing } from "../interop/corosync-lab.ts";
-import { missing } from "../interop/fence-harness.ts";
-import { type Manager, NODES } from "../interop/lab/lab.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, type Manager, NODES } from "../lab/testbed.ts";
 import { withScope } from "../scope.ts";
 import { reportComparison } from "./comparison.ts";
 import { ACTIVE_NODE, machineName, Site } from "./footprint-site.ts";
@@ -93,15 +92,14 @@ function reportTotals(role: string, ours: Usage, theirs: Usage): void {
 function footprintMissing(managers: readonly Manager[]): string | false {
   const theirs = { pacemakerd: "pacemaker", "/usr/sbin/fence_ipmilan": "fence-agents", ipmitool: "ipmitool" };
   return (
-    corosyncMissing() ||
-    missing({
+    requires(...COROSYNC, {
       nginx: "nginx-light",
       arping: "iputils-arping",
       curl: "curl",
       ipmi_sim: "openipmi",
       perf: "linux-perf",
     }) ||
-    (managers.includes("pacemaker") && missing(theirs))
+    (managers.includes("pacemaker") && requires("../shared/lab", theirs))
   );
 }
 

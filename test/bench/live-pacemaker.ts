@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { missing } from "../interop/fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 
 const POLL_MS = 500;
 
@@ -20,14 +20,14 @@ export async function startUnderPacemaker(
   resources: number,
   limitMs: number,
 ): Promise<{ readonly running: number; readonly seconds: number } | string> {
-  const lacking = corosyncMissing() || missing({ pacemakerd: "pacemaker" });
+  const lacking = requires(...COROSYNC, { pacemakerd: "pacemaker" });
   if (lacking) return lacking;
-  const lab = new CorosyncLab(3);
+  const lab = new CorosyncRing(3);
   try {
     const shell = (node: string, script: string) => lab.run("exec", node, "sh", "-c", script);
     shell("n1", "for i in $(seq 120); do crm_mon -1 | grep -q 'Online: . n1 n2 n3' && exit; sleep 1; done; exit 1");
     shell("n1", "crm_attribute --type crm_config --name stonith-enabled --update false");
-    const file = join(lab.folder, "resources.xml");
+    const file = join(lab.directory, "resources.xml");
     writeFileSync(file, `<resources>${dummies(resources, "pacemaker", "Dummy")}</resources>`);
     const beganMs = performance.now();
     lab.run("exec", "n1", "cibadmin", "--replace", "--scope", "resources", "--xml-file", file);

@@ -6,7 +6,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { threadMs } from "./processes.ts";
-import { raisePriority } from "./with-field.ts";
+import { raisePriority } from "./with-cluster.ts";
 
 const ASK_EVERY_MS = 20;
 const TIMEOUT_MS = 60_000;

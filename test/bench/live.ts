@@ -14,7 +14,7 @@ import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
 import { probeMainThreads } from "./live-probe.ts";
 import { numberOption, numbersOption } from "./options.ts";
 import { cpuTimeMs, proportionalMebibytes } from "./processes.ts";
-import { type Member, raisePriority, withCluster } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 const SIZES = [100, 1_000, 10_000];
 const LARGEST_OF_PACEMAKER = 1_000;

@@ -12,12 +12,12 @@ import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { bundle, compress, createMessageCodec } from "../../runtime/protocol/codec-message.ts";
 import { type Cluster, configuration } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { MembershipNet } from "../sim/membership-net.ts";
 import { property, Cluster as SimulatedCluster } from "../unit/kernel/cluster.ts";
 import { changesPerSecond, WRITERS } from "./cib.ts";
 import { numberOption, numbersOption } from "./options.ts";
-import { type Member, raisePriority, withCluster } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 const DEFAULT_SECONDS = 5;
 const SIMULATED_CHANGES = 1_000;
@@ -119,8 +119,8 @@ function simulateChanges(nodes: number): string {
 export async function benchNodes(options: readonly string[]): Promise<void> {
   for (const nodes of [3, 8, 16, 32, 64])
     process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}; ${simulateChanges(nodes)}\n`);
-  const lacking = networksMissing();
-  if (lacking !== undefined) throw new Error(lacking);
+  const lacking = requires("namespaces");
+  if (lacking) throw new Error(lacking);
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   raisePriority();
   for (const nodes of numbersOption(options, "nodes", [3, 8, 16]))

@@ -1,5 +1,5 @@
-// The part of the "overload" benchmark that runs inside the capsule. Both clusters get the same machines, services, monitors, changes and CPU load, at the same
-// time.
+// The part of the "overload" benchmark that runs inside private namespaces. Both clusters get the same machines,
+// services, monitors, changes and CPU load, at the same time.
 
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -9,16 +9,18 @@ import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
-import { makeNetworks } from "../lab/network.ts";
-import { initCapsule } from "../soak/chaos/capsule.ts";
-import { configure, prepareNodes, waitWhile, whyNotTogether } from "../soak/chaos/cluster.ts";
+import { procText } from "../../runtime/os/processes/proc.ts";
+import type { Cluster } from "../lab/cluster.ts";
+import type { Container } from "../lab/machines/container.ts";
+import { onStopRequest } from "../lab/namespaces.ts";
+import { PowerSwitch } from "../lab/power.ts";
+import { requires } from "../lab/requires.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
-import { Machine, readProc } from "../soak/chaos/machine.ts";
-import { PowerSwitch } from "../soak/chaos/power-switch.ts";
+import { createRig } from "../soak/chaos/rig.ts";
 import { configuration, Services } from "../soak/chaos/services.ts";
-import { epochMs, Timeline } from "../soak/chaos/story.ts";
+import { epochMs } from "../soak/chaos/story.ts";
 import type { OverloadOptions } from "./overload.ts";
-import { AGENTS, INIT, pacemakerLosses, pacemakerMissing, preparePacemaker } from "./overload-pacemaker.ts";
+import { AGENTS, INIT, PROGRAMS, pacemakerLosses, preparePacemaker } from "./overload-pacemaker.ts";
 
 const NODES = 3;
 const BEGIN_MS = 120_000;
@@ -36,32 +38,28 @@ interface Losses {
 }
 
 /** Three machines with networks, power and services. Subclasses supply the cluster manager. */
-abstract class Cluster {
+abstract class Contender {
   abstract readonly name: string;
-  readonly folder: string;
-  readonly machines: readonly Machine[];
+  readonly cluster: Cluster<Container>;
+  readonly machines: readonly Container[];
   readonly services: Services;
   readonly power: PowerSwitch;
   protected readonly switchFolder: string;
   protected ended = 0;
 
-  constructor(directory: string, program: string, init?: string) {
-    this.folder = directory;
-    const networks = makeNetworks(NODES);
-    const watch = {
-      ended: (machine: Machine) => {
+  constructor(cluster: Cluster<Container>, start: (machine: Container) => void) {
+    this.cluster = cluster;
+    this.machines = cluster.machines;
+    for (const machine of this.machines) {
+      machine.onDaemonExit = () => {
         this.ended += 1;
-        machine.startNode();
-      },
-    };
-    const more = init === undefined ? {} : { init };
-    this.machines = Array.from({ length: NODES }, (_, at) => {
-      return new Machine({ id: at + 1, folder: directory, enter: networks.enter(at + 1), program, watch, ...more });
-    });
-    this.services = new Services(join(directory, "services"), this.machines);
-    this.switchFolder = join(directory, "power");
-    const timeline = new Timeline(() => {});
-    this.power = new PowerSwitch({ folder: this.switchFolder, machines: this.machines, story: timeline, lies: false });
+        machine.restartDaemon();
+      };
+    }
+
+    this.services = new Services(join(cluster.directory, "services"), this.machines);
+    this.switchFolder = join(cluster.directory, "power");
+    this.power = new PowerSwitch({ directory: this.switchFolder, machines: this.machines, start });
   }
 
   /** Starts the cluster and configures its services. */
@@ -81,7 +79,7 @@ abstract class Cluster {
   /** Powers off the machine of a service. Returns the milliseconds until the service starts elsewhere. */
   async failover(): Promise<number> {
     const on = this.services.running().find(({ name }) => name === MOVED)?.machine;
-    const machine = this.machines.find(({ name }) => name === on);
+    const machine = this.machines.find(({ node }) => node.name === on);
     this.services.news();
     if (machine === undefined) return Number.POSITIVE_INFINITY;
     const beganMs = epochMs();
@@ -95,55 +93,54 @@ abstract class Cluster {
   }
 }
 
-class SystoleCluster extends Cluster {
+class SystoleCluster extends Contender {
   readonly name = "Systole";
-  readonly #program: string;
 
-  constructor(directory: string, program: string) {
-    super(directory, program);
-    this.#program = program;
+  constructor(cluster: Cluster<Container>, program: string) {
+    super(cluster, ({ node }) => cluster.start(node, {}, program));
   }
 
   async begin(): Promise<void> {
-    prepareNodes(this.folder, this.#program, this.machines);
+    const { cluster } = this;
     await Promise.all(this.machines.map((machine) => this.power.boot(machine)));
-    const why = await waitWhile(this.machines, (reports) => whyNotTogether(reports, NODES), BEGIN_MS);
-    if (why !== undefined) throw new Error(`Systole does not begin: ${why}`);
-    await configure(this.machines, configuration(this.machines, this.services, this.switchFolder));
+    await cluster.together(...cluster.nodes);
+    await cluster.give(cluster.node("n1"), configuration(cluster.nodes, this.services, this.switchFolder));
+    cluster.watch.close();
   }
 
   async change(number: number): Promise<void> {
     const path = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
     const attributes = { name: "bench", value: `${number}` };
-    const client = await connectApi(this.machines[number % NODES]?.socketPath ?? "");
+    const client = await connectApi(this.machines[number % NODES]?.node.socketPath ?? "");
     const edits = [{ edit: "set" as const, path: [...path, { name: "nvpair", id: "options-bench" }], attributes }];
     await change(client, edits, "bench").finally(() => client.close());
   }
 
   losses(): Losses {
     const count = (pattern: RegExp): number[] =>
-      this.machines.map(({ logPath }) => readFileSync(logPath, "utf8").match(pattern)?.length ?? 0);
+      this.cluster.nodes.map(({ logPath }) => readFileSync(logPath, "utf8").match(pattern)?.length ?? 0);
     return {
       membersLost: Math.max(...count(/"code":"departed"/g)),
       monitorsFailed: count(/"code":"monitor-failed"/g).reduce((sum, one) => sum + one, 0),
       nodesEnded: this.ended,
-      fences: this.power.wishes.length,
+      fences: this.power.fenced.length,
     };
   }
 }
 
-class PacemakerCluster extends Cluster {
+class PacemakerCluster extends Contender {
   readonly name = "Pacemaker";
 
-  constructor(directory: string) {
-    super(directory, "", INIT);
+  constructor(cluster: Cluster<Container>) {
+    super(cluster, (machine) => machine.start(["bash", "-c", INIT, machine.node.directory]));
+    cluster.watch.close();
   }
 
   async begin(): Promise<void> {
-    preparePacemaker(this.folder, this.switchFolder, this.machines);
+    preparePacemaker(this.cluster.directory, this.switchFolder, this.cluster.nodes);
     await Promise.all(this.machines.map((machine) => this.power.boot(machine)));
-    const file = join(this.folder, "configuration.xml");
-    writeFileSync(file, configuration(this.machines, this.services, this.switchFolder, AGENTS));
+    const file = join(this.cluster.directory, "configuration.xml");
+    writeFileSync(file, configuration(this.cluster.nodes, this.services, this.switchFolder, AGENTS));
     const online = `until crm_mon -1 2>/dev/null | grep -q "Online: .* n1 n2 n3 "; do sleep 0.5; done`;
     await this.#run("bash", "-c", `${online}; cibadmin --replace --scope configuration --xml-file "$0"`, file);
   }
@@ -153,21 +150,21 @@ class PacemakerCluster extends Cluster {
   }
 
   losses(): Losses {
-    const each = this.machines.map(({ folder: directory }) => pacemakerLosses(directory));
-    const alive = (machine: Machine): boolean => {
-      const names = machine.processes().map((pid) => readProc(`${pid}/comm`)?.trim());
+    const each = this.cluster.nodes.map(({ directory }) => pacemakerLosses(directory));
+    const alive = (machine: Container): boolean => {
+      const names = machine.pids().map((pid) => procText(`${pid}/comm`)?.trim());
       return names.includes("corosync") && names.includes("pacemakerd");
     };
     return {
       membersLost: Math.max(...each.map(({ membersLost }) => membersLost)),
       monitorsFailed: each.reduce((sum, { monitorsFailed }) => sum + monitorsFailed, 0),
-      nodesEnded: this.machines.filter((machine) => machine.on && !alive(machine)).length,
-      fences: this.power.wishes.length,
+      nodesEnded: this.machines.filter((machine) => machine.isRunning && !alive(machine)).length,
+      fences: this.power.fenced.length,
     };
   }
 
   #run(...words: readonly string[]): Promise<void> {
-    const [first = "", ...more] = [...(this.machines[0]?.enter ?? []), ...words];
+    const [first = "", ...more] = [...(this.machines[0]?.enter() ?? []), ...words];
     return new Promise((resolve, reject) => {
       execFile(first, more, { timeout: BEGIN_MS }, (error) => (error === null ? resolve() : reject(error)));
     });
@@ -175,7 +172,7 @@ class PacemakerCluster extends Cluster {
 }
 
 /** Runs the services with monitors and changes for `seconds`, then powers off one machine. */
-async function measure(cluster: Cluster, seconds: number): Promise<string> {
+async function measure(cluster: Contender, seconds: number): Promise<string> {
   const before = cluster.losses();
   const endMs = epochMs() + seconds * 1_000;
   let [made, failed] = [0, 0];
@@ -196,9 +193,11 @@ async function measure(cluster: Cluster, seconds: number): Promise<string> {
 }
 
 async function run({ folder: directory, program, loops, seconds }: OverloadOptions): Promise<void> {
-  const missing = pacemakerMissing();
-  const clusters: Cluster[] = [new SystoleCluster(join(directory, "systole"), program)];
-  if (missing === undefined) clusters.push(new PacemakerCluster(join(directory, "pacemaker")));
+  const missing = requires(PROGRAMS);
+  const clusters: Contender[] = [
+    new SystoleCluster(await createRig(join(directory, "systole"), program, NODES), program),
+  ];
+  if (!missing) clusters.push(new PacemakerCluster(await createRig(join(directory, "pacemaker"), program, NODES)));
   else process.stdout.write(`Pacemaker beside it: skipped, ${missing}\n`);
   const processors = availableParallelism();
   for (const each of loops) {
@@ -213,6 +212,6 @@ async function run({ folder: directory, program, loops, seconds }: OverloadOptio
   }
 }
 
-initCapsule(() => process.exit(130));
+onStopRequest(() => process.exit(130));
 await run(JSON.parse(process.argv[2] ?? "{}"));
 process.exit(0);

@@ -1,7 +1,7 @@
-// Runs Debian's Corosync and Pacemaker on the same kind of machines as the chaos campaign. Their files are overlaid on the system directories inside the
-// capsule and disappear with it.
+// Runs Debian's Corosync and Pacemaker on the same kind of machines as the chaos campaign. Their files are overlaid on
+// the system directories inside private namespaces, and disappear with them.
 
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LINKS } from "../lab/network.ts";
@@ -10,20 +10,18 @@ import type { Agents } from "../soak/chaos/services.ts";
 const USER = "hacluster";
 const GROUP = "haclient";
 const AGENTS_FOLDER = "/usr/lib/ocf/resource.d";
-const PROGRAMS = ["corosync", "pacemakerd", "cibadmin", "crm_attribute", "crm_mon"] as const;
+export const PROGRAMS = { corosync: "corosync", pacemakerd: "pacemaker", cibadmin: "pacemaker-cli-utils" };
 const KEY_BYTES = 256;
 
 export const AGENTS: Agents = { provider: "bench", device: "fence_bench" };
 export const COROSYNC_LOG = "var/log/corosync/corosync.log";
 export const PACEMAKER_LOG = "var/log/pacemaker/pacemaker.log";
 
-/** A machine's init process. Pacemaker may try to reset a machine through sysrq, which must not reach the host. */
+/** A machine's daemon; `$0` is its directory. A reset by Pacemaker through sysrq must not reach the host. */
 export const INIT = `
-own=$5
 [ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger || exit 1
 mount -t tmpfs tmpfs /dev/shm; mount -t tmpfs tmpfs /run; mkdir -p /run/lock /run/resource-agents
-for place in /var/log /var/lib/pacemaker /var/lib/corosync /etc/corosync; do mount --bind "$own$place" "$place"; done
-echo up
+for place in /var/log /var/lib/pacemaker /var/lib/corosync /etc/corosync; do mount --bind "$0$place" "$place"; done
 corosync -f >/dev/null 2>&1 &
 until corosync-quorumtool -s >/dev/null 2>&1 || [ $? = 2 ]; do sleep 0.1; done
 pacemakerd -f >/dev/null 2>&1 &
@@ -53,7 +51,7 @@ END
 esac
 `;
 
-/** Controls the power switch (test/soak/chaos/power-switch.ts), like Systole's fence device. */
+/** Controls the power switch (test/lab/power.ts), like Systole's fence device. */
 const fenceAgent = (switchDirectory: string): string => `#!/bin/sh
 action=reboot port= folder=${switchDirectory}
 while IFS='=' read -r key value; do case $key in action) action=$value ;; port|plug|nodename) port=$value ;; esac; done
@@ -75,31 +73,25 @@ esac
 exit 0
 `;
 
-/** The reason why Corosync and Pacemaker are unavailable, or undefined. */
-export function pacemakerMissing(): string | undefined {
-  const missing = PROGRAMS.filter((program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0);
-  return missing.length === 0 ? undefined : `${missing.join(", ")} not found`;
-}
-
 /** Overlays the agents on the system directories, and writes each machine's files. */
 export function preparePacemaker(
   directory: string,
   switchDirectory: string,
-  machines: readonly { folder: string }[],
+  machines: readonly { directory: string }[],
 ): void {
   layOver(directory, "/usr/sbin", { fence_bench: fenceAgent(switchDirectory) });
   layOver(directory, AGENTS_FOLDER, { "bench/process": AGENT });
   const key = Buffer.alloc(KEY_BYTES, directory);
   for (const machine of machines) {
     const make = (path: string): string => {
-      mkdirSync(join(machine.folder, path), { recursive: true, mode: 0o755 });
-      return join(machine.folder, path);
+      mkdirSync(join(machine.directory, path), { recursive: true, mode: 0o755 });
+      return join(machine.directory, path);
     };
     const own = ["cib", "pengine", "cores", "blackbox"].map((name) => make(`var/lib/pacemaker/${name}`));
     execFileSync("chown", [`${USER}:${GROUP}`, make("var/log/pacemaker"), make("var/lib/pacemaker"), ...own]);
     for (const path of ["var/log/corosync", "var/lib/corosync", "etc/corosync"]) make(path);
-    writeFileSync(join(machine.folder, "etc/corosync/corosync.conf"), corosyncConfiguration(machines.length));
-    writeFileSync(join(machine.folder, "etc/corosync/authkey"), key, { mode: 0o400 });
+    writeFileSync(join(machine.directory, "etc/corosync/corosync.conf"), corosyncConfiguration(machines.length));
+    writeFileSync(join(machine.directory, "etc/corosync/authkey"), key, { mode: 0o400 });
   }
 }
 

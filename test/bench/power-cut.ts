@@ -10,7 +10,7 @@ import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve
 import { type Cluster, configuration, dummy, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { type Member, raisePriority, withCluster } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 /** Idle time before the power cut. After a minute, each node has read the power status once. */
 const QUIET_SECONDS = 65;

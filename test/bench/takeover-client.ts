@@ -2,26 +2,31 @@
 // ones, so that no timeout or retransmission of TCP adds to a gap. It prints "EPOCH_MS BODY" for each complete response.
 
 import { connect } from "node:net";
+import { Client } from "../lab/client.ts";
 
 /** Shorter than TCP's first retransmission of a SYN (1 s). It only limits the number of open sockets. */
 const TIMEOUT_MS = 250;
 
 const [host = "", port, intervalMs] = process.argv.slice(2);
 
-function request(): void {
+function request(): Promise<string | undefined> {
   const socket = connect(Number(port), host).setEncoding("latin1").setTimeout(TIMEOUT_MS);
   let response = "";
   socket.write("GET / HTTP/1.0\r\n\r\n");
   socket.on("data", (text) => {
     response += text;
   });
-  socket.on("end", () => {
-    const body = /^HTTP\/1\.1 200 .*\r\n\r\n(\w+)$/s.exec(response)?.[1];
-    if (body !== undefined) process.stdout.write(`${Date.now()} ${body}\n`);
-  });
   // A request that fails is part of the gap.
   socket.on("timeout", () => socket.destroy()).on("error", () => {});
+  return new Promise((resolve) => {
+    socket.on("end", () => resolve(/^HTTP\/1\.1 200 .*\r\n\r\n(\w+)$/s.exec(response)?.[1]));
+    socket.on("close", () => resolve(undefined));
+  });
 }
 
-setInterval(request, Number(intervalMs));
+new Client([{ request }], {
+  pauseMs: Number(intervalMs),
+  overlaps: true,
+  onAcknowledgement: ({ answer }) => process.stdout.write(`${Date.now()} ${answer}\n`),
+});
 process.stdin.on("end", () => process.exit()).resume();

@@ -3,16 +3,16 @@
 import { connectApi } from "../../runtime/client/connection.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
-import { type Lab, NODES } from "../interop/lab/lab.ts";
 import { pairs, WAIT_MS } from "../lab/cluster.ts";
+import { type Manager, NODES, Testbed } from "../lab/testbed.ts";
 import type { Scope } from "../scope.ts";
-import { BMC, type Bmc, PORT, startBmc, startMachines, VICTIM, VIRTUAL_IP } from "./takeover-lab.ts";
+import { BMC, type Bmc, PORT, startBmc, VICTIM, VIRTUAL_IP } from "./takeover-devices.ts";
 
 /** `clone`: nginx runs on all machines, and only the address moves. `group`: nginx starts after the address. */
 export type Layout = "clone" | "group";
 
 export interface Contender {
-  readonly lab: Lab;
+  readonly lab: Testbed;
   /** Only for those that fence. */
   readonly bmc?: Bmc;
   /** Only for Systole. The list grows. */
@@ -27,6 +27,15 @@ const DEFAULT_TOKEN_MS = 3_000;
 const VRRP_PRIORITIES = { n1: 100, n2: 50, n3: 150 } as const;
 /** A backup waits for three advertisements and its skew time (RFC 5798, 6.1). */
 const VRRP_INTERVALS = 3 + (256 - VRRP_PRIORITIES.n1) / 256;
+
+const NGINX_SITE = `server { listen ${PORT}; access_log off; return 200 $hostname; }`;
+
+async function startMachines(scope: Scope, manager: Manager, upOptions: readonly string[]): Promise<Testbed> {
+  const lab = await Testbed.boot(scope, manager, upOptions);
+  for (const node of NODES)
+    await lab.sh(node, `mkdir -p /var/log/nginx; echo '${NGINX_SITE}' >/etc/nginx/conf.d/takeover.conf`);
+  return lab;
+}
 
 function primitive(id: string, agent: string, parameters: Readonly<Record<string, string>>, interval: string): string {
   const monitor = `<op id="${id}-monitor" name="monitor" interval="${interval}"/>`;
@@ -50,7 +59,7 @@ function arrange(layout: Layout, { address, web }: Primitives): { resources: str
 }
 
 /** Configures either manager through `cibadmin`. */
-async function manage(scope: Scope, lab: Lab, layout: Layout, primitives: Primitives): Promise<Contender> {
+async function manage(scope: Scope, lab: Testbed, layout: Layout, primitives: Primitives): Promise<Contender> {
   const bmc = await startBmc(scope, lab);
   const { resources, constraints } = arrange(layout, primitives);
   const configuration = `<configuration><resources>${primitives.bmc}${resources}</resources><constraints>${constraints}

@@ -5,15 +5,14 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
-import { missing } from "../interop/agent-harness.ts";
-import { missing as labMissing } from "../interop/fence-harness.ts";
-import { networksMissing } from "../lab/network.ts";
+import { gapsBetween } from "../lab/client.ts";
+import { requires } from "../lab/requires.ts";
 import { type Scope, withScope } from "../scope.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { type Contender, type Layout, startKeepalived, startPacemaker, startSystole } from "./takeover-contenders.ts";
-import { type Answer, cutPower, REQUEST_INTERVAL_MS, startClient, VICTIM } from "./takeover-lab.ts";
+import { type Answer, REQUEST_INTERVAL_MS, startClient, VICTIM } from "./takeover-devices.ts";
 
 const PROGRAMS = { nginx: "nginx-light", arping: "iputils-arping", ipmi_sim: "openipmi" };
 const PEER_PROGRAMS = {
@@ -67,7 +66,7 @@ function start(scope: Scope, { product, layout, detectionMs }: Entry): Promise<C
 }
 
 function longestGapMs(answers: readonly Answer[]): number {
-  return Math.max(...answers.map(({ epochMs }, at) => epochMs - (answers[at - 1]?.epochMs ?? epochMs)));
+  return gapsBetween(answers.map(({ epochMs }) => epochMs))[0]?.durationMs ?? 0;
 }
 
 /** Splits the time between two answers by Systole's events. The first answer comes before the last start is reported, so its step is negative. */
@@ -101,7 +100,9 @@ async function measure(scope: Scope, { lab, bmc, events }: Contender, layout: La
   await sleep(SETTLE_MS + Math.random() * HEARTBEAT_MS);
   const before = answers.slice(from);
   assert.deepEqual([...new Set(before.map(({ node }) => node))], [VICTIM], "who answered before the power cut");
-  await cutPower(lab);
+  // The link goes first, so that the dying processes cannot send a FIN, an RST or a last VRRP advertisement.
+  await lab.control("cut", VICTIM);
+  await lab.control("kill", VICTIM);
   const first = await eventually(() => answers.slice(from).find(({ node }) => node !== VICTIM), "another node answers");
   await sleep(SETTLE_MS);
   stop();
@@ -142,7 +143,7 @@ async function together<Result>(works: readonly Promise<Result>[]): Promise<Resu
 
 export async function benchTakeover(options: readonly string[]): Promise<void> {
   const isAlone = options.includes("--alone");
-  const obstacle = networksMissing() || labMissing({}) || missing({ ...PROGRAMS, ...(isAlone ? {} : PEER_PROGRAMS) });
+  const obstacle = requires("namespaces", "../shared/lab", { ...PROGRAMS, ...(isAlone ? {} : PEER_PROGRAMS) });
   if (obstacle) throw new Error(`This benchmark cannot run: ${obstacle}.`);
   const count = numberOption(options, "runs", 3);
   const entries = entriesFor(numberOption(options, "detection", DEFAULT_DETECTION_MS), isAlone);

@@ -17,7 +17,7 @@ import { chromiumMissing, launchBrowser, openTab } from "../process/web/browser.
 import { median } from "./figures.ts";
 import { dummies } from "./live-pacemaker.ts";
 import { numberOption } from "./options.ts";
-import { type Member, raisePriority, withCluster } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 const VIEWS = 3;
 const CHANGES = 4;

@@ -1,7 +1,6 @@
 // Runs bundled resource agents on this machine without a cluster: sandboxed, with parameters in CIB form and only their declared permissions.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,13 +9,6 @@ import type { AgentOutcome, AgentVerb } from "../../runtime/services/calls.ts";
 
 /** Long enough for a busy machine. */
 const CALL_MS = 30_000;
-
-/** Names the missing programs with their Debian packages; false if none is missing. */
-export function missing(programs: Readonly<Record<string, string>>): string | false {
-  const gone = Object.entries(programs).filter(([program]) => spawnSync("which", [program]).status !== 0);
-  if (gone.length === 0) return false;
-  return `missing: ${gone.map(([program, name]) => `the program ${program} (Debian: ${name})`).join(", ")}`;
-}
 
 /** Overrides for one call. */
 export interface CallOptions {

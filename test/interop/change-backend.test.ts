@@ -1,14 +1,15 @@
 // Switches a running cluster between backends, with real daemons. Each service keeps its process, and no node is fenced.
 
 import { test } from "node:test";
-import { Cluster, type ClusterNode } from "../lab/cluster.ts";
+import { Cluster } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { begin, changeBackend } from "../process/change-backend.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
+import { ADDRESSES, HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
 const PORT = 7_001;
 
-test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: heartbeatMissing() }, async (t) => {
+test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: requires(...HEARTBEAT) }, async (t) => {
   const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
   const nodes = Object.entries(ADDRESSES).map(([name, address], index) => ({
     id: index + 1,
@@ -17,7 +18,7 @@ test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: 
   }));
   const cluster = await Cluster.create(t, {
     prefix: "ts",
-    machines: (node, command) => [...lab.enter(node.name), ...command],
+    machines: machinesOf(lab),
     config: { nodes, transport: { name: "heartbeat", parameters: lab.files("n1") } },
   });
   await begin(cluster);
@@ -26,11 +27,11 @@ test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: 
   for (const { name } of cluster.nodes) lab.sees("n1", name, "dead");
 });
 
-test("switches from udp to corosync and back", { skip: corosyncMissing() }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
+test("switches from udp to corosync and back", { skip: requires(...COROSYNC) }, async (t) => {
+  const lab = new CorosyncRing(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
   t.after(() => lab.remove());
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `10.77.0.${id}`, port: PORT }] }));
-  const machines = (node: ClusterNode, command: readonly string[]) => [...lab.enter(node.name), ...command];
+  const machines = machinesOf(lab);
   const cluster = await Cluster.create(t, { machines, config: { nodes } });
   await begin(cluster);
   await changeBackend(cluster, () => ({ transport: { name: "corosync" }, detectionTimeoutMs: 5_000 }));

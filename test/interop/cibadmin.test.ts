@@ -8,12 +8,12 @@ import fc from "fast-check";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { withAttributes } from "../../runtime/kernel/cib/element.ts";
 import { FEATURE_SET } from "../../runtime/kernel/cib/version.ts";
+import { requires } from "../lab/requires.ts";
 import { FakeNode } from "../unit/cli/fake-node.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 import { dummy, SAMPLE, temporaryFiles } from "../unit/pacemaker-tools/cib/sample.ts";
-import { missing } from "./fence-harness.ts";
 
-const skip = missing({ cibadmin: "pacemaker-cli-utils" });
+const skip = requires({ cibadmin: "pacemaker-cli-utils" });
 
 function debian(tool: string, args: readonly string[], file?: string) {
   const env = { PATH: process.env["PATH"], CIB_file: file };

@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { AgentError, type Corosync, type CorosyncEvent, type CorosyncProcess } from "systole/sdk";
 import type { TransportDaemons } from "systole/sdk/testing";
+import type { CorosyncRing } from "../lab/testbed.ts";
 import type { FromClient, ToClient } from "./corosync-client.ts";
-import type { CorosyncLab } from "./corosync-lab.ts";
 
 const CLIENT = fileURLToPath(new URL("./corosync-client.ts", import.meta.url));
 
@@ -70,11 +70,11 @@ export class Client {
 
 /** Clients of a lab's daemons, for the kit. */
 export class RealDaemons implements TransportDaemons {
-  readonly #lab: CorosyncLab;
+  readonly #lab: CorosyncRing;
   readonly #clients = new Map<string, Client[]>();
   #settled = 0;
 
-  constructor(lab: CorosyncLab) {
+  constructor(lab: CorosyncRing) {
     this.#lab = lab;
   }
 

@@ -3,15 +3,13 @@
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
 import { Cluster, configuration } from "../lab/cluster.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 
-const skip =
-  corosyncMissing() || missing({ "corosync-qdevice": "corosync-qdevice", "corosync-qnetd": "corosync-qnetd" });
+const skip = requires(...COROSYNC, { "corosync-qdevice": "corosync-qdevice", "corosync-qnetd": "corosync-qnetd" });
 
 /** The machine that runs qnetd. It is not a node. */
 const WITNESS = "n3";
@@ -28,14 +26,14 @@ tls: off
 }
 `;
 
-function startWitness(lab: CorosyncLab): void {
+function startWitness(lab: CorosyncRing): void {
   const command = "mkdir -p /run/corosync-qnetd; setsid corosync-qnetd -f -s off >/dev/null 2>&1 </dev/null &";
   lab.run("exec", WITNESS, "sh", "-c", command);
 }
 
 /** Configures a node's daemon for two nodes and the quorum device. */
-function useDevice(lab: CorosyncLab, node: string): void {
-  const file = join(lab.folder, "cluster", node, "etc-corosync/corosync.conf");
+function useDevice(lab: CorosyncRing, node: string): void {
+  const file = lab.path(node, "etc-corosync/corosync.conf");
   const before = readFileSync(file, "utf8");
   const after = before.replace("two_node: 0\n", DEVICE).replace(/node \{\nname: n3\n[^}]*\}\n/, "");
   assert.ok(after.includes(DEVICE) && !after.includes(WITNESS));
@@ -49,12 +47,9 @@ function useDevice(lab: CorosyncLab, node: string): void {
 test("a real quorum device lets one of two nodes continue, and losing the device stops that node", {
   skip,
 }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
+  const lab = new CorosyncRing(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
-  const machines = (node: { readonly name: string }, command: readonly string[]) => [
-    ...lab.enter(node.name),
-    ...command,
-  ];
+  const machines = machinesOf(lab);
   const cluster = await Cluster.create(t, { nodes: 2, machines, config });
   t.after(() => lab.remove());
   lab.signalDaemon(WITNESS, "KILL");

@@ -4,22 +4,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { Client } from "./corosync-daemons.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
 const ENDS = 8;
 /** Immediate exit on SIGINT or SIGTERM, or a clean exit if the node finished before the second signal. */
 const EXITS: readonly (number | string)[] = [130, 143, 0];
 
 test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
-  skip: corosyncMissing(),
+  skip: requires(...COROSYNC),
 }, async (t) => {
-  const lab = new CorosyncLab(2, "--no-pacemaker", "--transport", "udpu");
+  const lab = new CorosyncRing(2, "--no-pacemaker", "--transport", "udpu");
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000 };
-  const machines = (node: { readonly name: string }, command: readonly string[]) => [
-    ...lab.enter(node.name),
-    ...command,
-  ];
+  const machines = machinesOf(lab);
   const cluster = await Cluster.create(t, { nodes: 1, machines, config });
   const stranger = new Client(lab.enter("n2"));
   t.after(() => {

@@ -2,21 +2,21 @@
 // same configuration.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
 import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { Client, RealDaemons } from "./corosync-daemons.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
 /** A failure mode of a node, and the repair that it needs besides a restart. */
 interface Loss {
   readonly what: string;
-  lose(cluster: Cluster, lab: CorosyncLab, victim: ClusterNode): Promise<void> | void;
-  mend?(lab: CorosyncLab, victim: ClusterNode): void;
+  lose(cluster: Cluster, lab: CorosyncRing, victim: ClusterNode): Promise<void> | void;
+  mend?(lab: CorosyncRing, victim: ClusterNode): void;
   /** Expected error of a node that is started before the repair. */
   readonly refusal?: RegExp;
 }
@@ -50,12 +50,12 @@ const LOSSES: readonly Loss[] = [
   },
 ];
 
-test("a cluster on corosync daemons survives every loss of a node", { skip: corosyncMissing() }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
+test("a cluster on corosync daemons survives every loss of a node", { skip: requires(...COROSYNC) }, async (t) => {
+  const lab = new CorosyncRing(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
   // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this machine is.
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
   const cluster = await Cluster.create(t, {
-    machines: (node, command) => [...lab.enter(node.name), ...command],
+    machines: machinesOf(lab),
     config,
   });
   t.after(() => lab.remove());
@@ -113,17 +113,17 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
 });
 
 test("with Corosync's default timeouts, a machine failure blocks messages for seconds, and only that machine is fenced", {
-  skip: corosyncMissing(),
+  skip: requires(...COROSYNC),
 }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker");
+  const lab = new CorosyncRing(3, "--no-pacemaker");
   const cluster = await Cluster.create(t, {
-    machines: (node, command) => [...lab.enter(node.name), ...command],
+    machines: machinesOf(lab),
   });
   t.after(() => lab.remove());
   const [n1, n2, victim] = cluster.nodes;
   assert.ok(n1 && n2 && victim);
   for (const node of cluster.nodes) {
-    const file = join(lab.folder, "cluster", node.name, "etc-corosync/corosync.conf");
+    const file = lab.path(node.name, "etc-corosync/corosync.conf");
     const { out } = await cluster.systole(undefined, "import", file, "--transport", "corosync", "--node", node.name);
     const { transport, detectionTimeoutMs } = JSON.parse(out);
     assert.deepEqual({ transport, detectionTimeoutMs }, { transport: { name: "corosync" }, detectionTimeoutMs: 8_030 });
@@ -146,8 +146,8 @@ test("with Corosync's default timeouts, a machine failure blocks messages for se
     assert.doesNotMatch(cluster.log(node, 10_000), /without it for a while|cannot be kept|acknowledges no messages/);
 });
 
-test("the transport conforms over real daemons", { skip: corosyncMissing() }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker", "--transport", "udpu");
+test("the transport conforms over real daemons", { skip: requires(...COROSYNC) }, async (t) => {
+  const lab = new CorosyncRing(3, "--no-pacemaker", "--transport", "udpu");
   const daemons = new RealDaemons(lab);
   t.after(() => {
     daemons.end();
@@ -160,9 +160,9 @@ test("the transport conforms over real daemons", { skip: corosyncMissing() }, as
 });
 
 test("a client neither blocks on a hung daemon nor loses messages", {
-  skip: corosyncMissing(),
+  skip: requires(...COROSYNC),
 }, async (t) => {
-  const lab = new CorosyncLab(1, "--no-pacemaker", "--transport", "udpu");
+  const lab = new CorosyncRing(1, "--no-pacemaker", "--transport", "udpu");
   const client = new Client(lab.enter("n1"));
   t.after(() => {
     client.end();

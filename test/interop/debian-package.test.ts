@@ -13,27 +13,15 @@ import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalog
 import { ROOT, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
-import { missing } from "./agent-harness.ts";
-import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
+import { SYSTEMD, systemdMachines, UNIT } from "../lab/machines/systemd.ts";
+import { requires } from "../lab/requires.ts";
 
-/** The test machine is an overlay on the host's files. */
-function layersMissing(): string | undefined {
-  const tried = `d=$(mktemp -d) && mkdir $d/upper $d/work && mount -t overlay overlay -o lowerdir=/usr,upperdir=$d/upper,workdir=$d/work /usr; code=$?
-umount /usr 2>/dev/null; rm -rf "$d"; exit $code`;
-  const { status } = spawnSync("unshare", ["--mount", "--propagation", "private", "sh", "-c", tried], {
-    stdio: "ignore",
-  });
-  return status === 0 ? undefined : "not on this kernel: overlays of its files";
-}
-
-const dpkgMissing = () => (spawnSync("dpkg", ["--version"]).status === 0 ? undefined : "missing: dpkg");
-const skip =
-  systemdMissing() ??
-  networksMissing() ??
-  dpkgMissing() ??
-  layersMissing() ??
-  missing({ pcs: "pcs", cibadmin: "pacemaker-cli-utils", openssl: "openssl" });
+const skip = requires(...SYSTEMD, "overlays", {
+  dpkg: "dpkg",
+  pcs: "pcs",
+  cibadmin: "pacemaker-cli-utils",
+  openssl: "openssl",
+});
 
 const output = mkdtempSync(join(tmpdir(), "systole-debian-"));
 after(() => rmSync(output, { recursive: true, force: true }));
@@ -51,15 +39,14 @@ function packages(): { readonly main: string; readonly tools: string } {
 
 /** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
-  const machines = new SystemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
-  const field = await Cluster.create(t, { networks: true, machines: machines.command });
-  t.after(() => machines.remove());
-  for (const node of field.nodes) field.start(node);
-  const [one, two, three] = field.nodes;
+  const machines = systemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
+  const cluster = await Cluster.create(t, { networks: true, machines });
+  for (const node of cluster.nodes) cluster.start(node);
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const run = (program: string, ...args: string[]) => machines.run(one, program, ...args);
+  const run = (program: string, ...args: string[]) => cluster.machine(one).run(program, ...args);
   await eventually(() => hasBooted(run), "the machine of n1 has booted");
-  return { field, one, two, three, run };
+  return { cluster, one, two, three, run };
 }
 
 function hasBooted(run: Run): boolean {
@@ -70,10 +57,10 @@ function hasBooted(run: Run): boolean {
   }
 }
 
-function cluster(field: Cluster, home: ClusterNode): string {
-  const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: field.directory })}</instance_attributes></primitive>`;
+function appConfiguration(cluster: Cluster, home: ClusterNode): string {
+  const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: cluster.directory })}</instance_attributes></primitive>`;
   const constraints = `<rsc_location id="home" rsc="app" node="${home.name}" score="50"/>`;
-  return configuration(field, { fencing, resources: dummy("app"), constraints });
+  return configuration(cluster, { fencing, resources: dummy("app"), constraints });
 }
 
 type Run = (program: string, ...args: string[]) => string;
@@ -118,7 +105,7 @@ function enableWebTls(run: Run): void {
 
 test("the package installs, upgrades while a service runs, and is removed", { skip }, async (t) => {
   const { main, tools } = packages();
-  const { field, one, two, three, run } = await begin(t);
+  const { cluster, one, two, three, run } = await begin(t);
   // A minimal host excludes documentation.
   const install = (file: string) =>
     run("dpkg", "--path-include=/usr/share/doc/*", "--force-unsafe-io", "--install", file);
@@ -142,12 +129,12 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   run("cp", one.configPath, "/etc/systole/node.json");
   assert.match(run("systole", "node", "--check", "/etc/systole/node.json"), /is valid/);
   run("systemctl", "start", "systole");
-  await field.together(...field.nodes);
-  await field.give(two, cluster(field, one));
-  await field.runs(two, "app", (on) => on === "n1");
-  const service = await processesOf(field, one, "sleep");
+  await cluster.together(...cluster.nodes);
+  await cluster.give(two, appConfiguration(cluster, one));
+  await cluster.runs(two, "app", (on) => on === "n1");
+  const service = await processesOf(cluster, one, "sleep");
   assert.equal(service.length, 1);
-  assert.match((await field.client(one).call("status", {})).plugins.held, /Deno/);
+  assert.match((await cluster.client(one).call("status", {})).plugins.held, /Deno/);
 
   linkWebUnit(run, one);
   run("systemctl", "start", "systole-web");
@@ -174,20 +161,20 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   );
   run("systole", "stop", "--keep-services", "--socket", one.socketPath);
   run("pcs", "cluster", "start");
-  await field.together(...field.nodes);
-  await field.runs(two, "app", (on) => on === "n1");
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(two, "app", (on) => on === "n1");
   assert.notEqual(program(), before.program);
-  assert.deepEqual(await processesOf(field, one, "sleep"), service, "the same process");
+  assert.deepEqual(await processesOf(cluster, one, "sleep"), service, "the same process");
   assert.match(run("env", "--ignore-environment", "/usr/sbin/crm_mon", "-1"), /app\s.*Started n1/);
   assert.match(run("pcs", "resource", "describe", "systemd:systole"), /Systole cluster node.*monitor/s);
   run("dpkg", "--purge", "systole-pacemaker-tools");
 
   run("dpkg", "--remove", "systole");
   assert.equal(run("systemctl", "show", "--value", "--property=MainPID", "systole-web"), "0");
-  await field.together(two, three);
-  await field.runs(two, "app", (on) => on !== "n1");
+  await cluster.together(two, three);
+  await cluster.runs(two, "app", (on) => on !== "n1");
   assert.deepEqual(
-    field.watch.events.filter(({ code }) => /fence/.test(code)),
+    cluster.watch.events.filter(({ code }) => /fence/.test(code)),
     [],
   );
   assert.match(run("dpkg", "--purge", "systole"), /Your files in \/etc\/systole stay/);
@@ -196,9 +183,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   assert.equal(run("sh", "-c", left), "/etc/systole/node.json");
 });
 
-const lintianMissing = spawnSync("lintian", ["--version"]).status === 0 ? undefined : "missing: lintian";
-
-test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false }, () => {
+test("lintian finds no error", { skip: requires({ dpkg: "dpkg", lintian: "lintian" }) }, () => {
   const { main, tools } = packages();
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
@@ -215,7 +200,7 @@ function packageOf(program) {
   return spawnSync("dpkg-query", ["--search", ...paths], { encoding: "utf8" }).stdout.match(/^[\w.+-]+(?=: )/m)?.[0];
 }
 
-test("the package depends on what the bundled plugins run", { skip: dpkgMissing() ?? false }, async () => {
+test("the package depends on what the bundled plugins run", { skip: requires({ dpkg: "dpkg" }) }, async () => {
   const programs = new Set();
   for (const kind of ["resource-agent", "fence-device"])
     for (const name of bundledFiles(kind).keys()) {

@@ -16,8 +16,8 @@ import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
 import type { ByteDevice, HttpDevice } from "../../runtime/testing/devices/serve.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
 import { reasonOf } from "./fence-harness.ts";
-import { inPrivateNetwork } from "./private-network.ts";
 
 /** The devices listen on only one of the name's addresses. */
 const [ADDRESS, NAME] = ["192.0.2.7", "device.example.org"];
@@ -41,7 +41,7 @@ async function serveHttps(device: HttpDevice, port: number, tls: ServerOptions):
   await once(server.listen(port, ADDRESS).unref(), "listening");
 }
 
-inPrivateNetwork("fence devices by host name", { hosts }, () => {
+inNamespaces("fence devices by host name", { hosts }, () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-names-"));
   const ignore = () => undefined;
   const host = createPluginHost({

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 
 type Agents = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
@@ -42,17 +42,15 @@ setpriv --reuid postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin | tail
 echo "listen_addresses = '*'\nwal_log_hints = on\nwal_keep_size = 64" >>data/postgresql.conf
 echo 'host all,replication postgres 10.77.0.0/24 trust' >>data/pg_hba.conf`;
 
-const skip =
-  corosyncMissing() ||
-  missing({
-    pacemakerd: "pacemaker",
-    nginx: "nginx-light",
-    haproxy: "haproxy",
-    ping: "iputils-ping",
-    curl: "curl",
-    "redis-server": "redis-server",
-    pg_ctlcluster: "postgresql",
-  });
+const skip = requires(...COROSYNC, {
+  pacemakerd: "pacemaker",
+  nginx: "nginx-light",
+  haproxy: "haproxy",
+  ping: "iputils-ping",
+  curl: "curl",
+  "redis-server": "redis-server",
+  pg_ctlcluster: "postgresql",
+});
 
 function resource(name: string, parameters: Agents[string]): string {
   const isPlain = name in PLAIN;
@@ -66,18 +64,18 @@ function resource(name: string, parameters: Agents[string]): string {
 
 /** Two nodes that run these agents. */
 async function pacemakerWith(t: TestContext, agents: Agents, constraints: string, onFirst = "") {
-  const lab = new CorosyncLab(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
+  const lab = new CorosyncRing(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
   t.after(() => lab.remove());
   const on = (node: string, script: string): string => lab.run("exec", node, "sh", "-ec", script).trim();
   const until = (node: string, script: string, wanted: RegExp) =>
     eventually(() => wanted.test(on(node, `${script} || true`)), `${script} prints ${wanted}`, {
       state: () => on(node, "crm_mon -1rfA"),
     });
-  chmodSync(lab.folder, 0o755);
+  chmodSync(lab.directory, 0o755);
   for (const name of Object.keys(agents))
-    execFileSync(process.execPath, [PROGRAM, "export", "ocf", name, join(lab.folder, "agents/systole")]);
+    execFileSync(process.execPath, [PROGRAM, "export", "ocf", name, join(lab.directory, "agents/systole")]);
   const begin = (node: string): void => {
-    on(node, `mount --bind ${lab.folder}/agents /usr/lib/ocf/resource.d\n${AT_BOOT}`);
+    on(node, `mount --bind ${lab.directory}/agents /usr/lib/ocf/resource.d\n${AT_BOOT}`);
     on(node, "setsid pacemakerd -f >/dev/null 2>&1 </dev/null &");
   };
   for (const node of ["n1", "n2"]) begin(node);

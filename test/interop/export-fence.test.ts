@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
 
 const SYSTOLE = fileURLToPath(new URL("../../dist/systole.mjs", import.meta.url));
 const CHECK = fileURLToPath(new URL("../../../shared/lab/fence-check", import.meta.url));
@@ -46,7 +46,7 @@ describe("an exported fence device", () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   const simulators = { ipmi_sim: "openipmi", snmpd: "snmpd", python3: "python3", openssl: "openssl" };
-  describe("does what the original does", { concurrency: true, skip: missing(simulators) }, () => {
+  describe("does what the original does", { concurrency: true, skip: requires("../shared/lab", simulators) }, () => {
     const programs = join(directory, "programs");
     before(() => {
       mkdirSync(programs);
@@ -86,7 +86,9 @@ describe("an exported fence device", () => {
     assert.match(again.stderr, /exists.*--overwrite/);
   });
 
-  test("has metadata that conforms to the schema", { skip: missing({ xmllint: "libxml2-utils" }) }, () => {
+  test("has metadata that conforms to the schema", {
+    skip: requires({ xmllint: "libxml2-utils" }),
+  }, () => {
     for (const { name } of AGENTS) {
       const { stdout: input } = spawnSync(path(name), ["--action=metadata"], { encoding: "utf8" });
       const checked = spawnSync("xmllint", ["--noout", "--relaxng", SCHEMA, "-"], { input, encoding: "utf8" });
@@ -94,8 +96,7 @@ describe("an exported fence device", () => {
     }
   });
 
-  const skip =
-    process.getuid?.() === 0 ? missing({ stonith_admin: "pacemaker" }) : "root, to put it where Pacemaker looks";
+  const skip = requires("root", { stonith_admin: "pacemaker" });
   test("is found and validated by Pacemaker", { skip }, () => {
     const place = "/usr/sbin/fence_ipmilan";
     const inPlace = (...args: readonly string[]) => {

@@ -9,7 +9,8 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
@@ -59,10 +60,11 @@ describe("an exported agent", () => {
     assert.ok(Number(/left: (\d+)/.exec(stderr)?.[1]) <= WAIT_MS - 2_000, stderr);
   });
 
-  const skip =
-    process.getuid?.() === 0
-      ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" })
-      : "root, to make network namespaces";
+  const skip = requires("namespaces", "../shared/lab", {
+    corosync: "corosync",
+    pacemakerd: "pacemaker",
+    ip: "iproute2",
+  });
   test("runs under Pacemaker: it fails over, and its clone is promoted", { skip }, async (t) => {
     const env = { ...process.env, LAB_DIR: join(directory, "cluster") };
     const run = (args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM } from "../lab/cluster.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 
 /** Its monitor appends a token to the record and reports the result. */
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -24,23 +24,23 @@ export default defineResourceAgent({
   async start() {}, async stop() {},
 });`;
 
-const skip = corosyncMissing() || missing({ pacemakerd: "pacemaker" });
+const skip = requires(...COROSYNC, { pacemakerd: "pacemaker" });
 
 test("concurrent writers on two nodes lose no update, and without Pacemaker nothing is guessed", {
   skip,
 }, async (t) => {
-  const lab = new CorosyncLab(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
+  const lab = new CorosyncRing(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
   t.after(() => lab.remove());
   const on = (node: string, script: string): string => lab.run("exec", node, "sh", "-c", script).trim();
-  writeFileSync(join(lab.folder, "scribe.ts"), AGENT);
-  execFileSync(process.execPath, [PROGRAM, "export", "ocf", join(lab.folder, "scribe.ts"), lab.folder]);
-  const program = join(lab.folder, "scribe");
+  writeFileSync(join(lab.directory, "scribe.ts"), AGENT);
+  execFileSync(process.execPath, [PROGRAM, "export", "ocf", join(lab.directory, "scribe.ts"), lab.directory]);
+  const program = join(lab.directory, "scribe");
   const monitor = (word: string): string => `OCF_RESKEY_word=${word} ${program} monitor 2>&1; echo "exit $?"`;
   assert.match(on("n1", `OCF_RESKEY_CRM_meta_on_node=n1 ${monitor("early")}`), /record cannot be read.*exit 1$/s);
 
   for (const node of ["n1", "n2"]) on(node, "setsid pacemakerd -f >/dev/null 2>&1 </dev/null &");
   await eventually(() => /Online: \[ n1 n2 \]/.test(on("n1", "crm_mon -1 || true")), "both nodes are online");
-  const log = join(lab.folder, "n2.log");
+  const log = join(lab.directory, "n2.log");
   on("n2", `(${monitor("b")}) >${log} 2>&1 </dev/null &`);
   assert.match(on("n1", monitor("a")), /record: <"&> .*exit 0$/s);
   await eventually(() => /exit \d/.test(on("n2", `cat ${log}`)), "the other writer has ended");

@@ -8,7 +8,7 @@ import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";
 import { pairs } from "../lab/cluster.ts";
-import { inPrivateNetwork } from "./private-network.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
 
 const DIRECTORY = "/usr/sbin";
 /** These cannot report whether a node is off. */
@@ -25,7 +25,7 @@ async function codes(type: string, parameters: Readonly<Record<string, string>>)
   return (await checkUse(parseXml(xml), async () => "no plugin", undefined, lookup)).map(({ code }) => code);
 }
 
-inPrivateNetwork("all installed fence agents have their metadata", { skip }, () => {
+inNamespaces("all installed fence agents have their metadata", { skip }, () => {
   for (const type of readdirSync(DIRECTORY).filter((name) => name.startsWith("fence_"))) {
     test(type, async () => {
       const [described] = await describeFenceAgent(type, lookup);

@@ -2,25 +2,15 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
+import { sharedPath } from "../lab/requires.ts";
 
-export const LAB = fileURLToPath(new URL("../../../shared/lab/", import.meta.url));
+export const LAB = sharedPath("../shared/lab/");
 export const ADDRESS = "127.0.0.1";
-
-/** Names what is missing for a simulator that needs these programs (with their Debian packages); false if nothing is. */
-export function missing(programs: Readonly<Record<string, string>>): string | false {
-  if (!existsSync(LAB)) return "missing: the simulators, ../shared/lab beside this checkout";
-  for (const [program, debianPackage] of Object.entries(programs)) {
-    if (spawnSync(program, ["--version"]).error !== undefined)
-      return `missing: the program ${program} (Debian: ${debianPackage})`;
-  }
-  return false;
-}
 
 /** One simulator, and one node that uses it. */
 export class FenceHarness {

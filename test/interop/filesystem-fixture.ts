@@ -1,4 +1,4 @@
-// Fixture with disks, mounts and processes for one filesystem agent scenario. Use it only inside `inPrivateMounts`.
+// Fixture with disks, mounts and processes for one filesystem agent scenario. Use it only inside `inNamespaces`.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -6,11 +6,12 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { reportAttribute } from "../../runtime/model/records/resource-report.ts";
-import { AgentHarness, missing } from "./agent-harness.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 import { FilesystemFixture } from "./filesystem-fixture.ts";
 import { type Parameters, type Resource, SCENARIOS } from "./filesystem-scenarios.ts";
 import { agentsMissing } from "./ocf-cluster.ts";
-import { inPrivateMounts } from "./private-mounts.ts";
 
 const PROGRAMS = {
   "mkfs.ext4": "e2fsprogs",
@@ -93,8 +94,8 @@ function defineTests(): void {
   }
 }
 
-inPrivateMounts(
+inNamespaces(
   "filesystem and Debian's Filesystem in the same situations",
+  { skip: agentsMissing("heartbeat/Filesystem") || requires(PROGRAMS) },
   defineTests,
-  agentsMissing("heartbeat/Filesystem") || missing(PROGRAMS),
 );

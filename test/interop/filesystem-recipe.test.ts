@@ -3,14 +3,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { missing } from "./agent-harness.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 import { FilesystemFixture } from "./filesystem-fixture.ts";
-import { inPrivateMounts } from "./private-mounts.ts";
-import { recipeCluster, recipesMissing } from "./recipe.ts";
 
-const skip =
-  recipesMissing() ||
-  missing({ "mkfs.ext4": "e2fsprogs", nginx: "nginx-light", curl: "curl", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", {
+  "mkfs.ext4": "e2fsprogs",
+  nginx: "nginx-light",
+  curl: "curl",
+  arping: "iputils-arping",
+});
 
 function defineTests(): void {
   test("the recipe of filesystem", async (t) => {
@@ -18,41 +21,35 @@ function defineTests(): void {
     // The link that udev would make, in a private layer over /dev.
     fixture.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
       mkdir -p /dev/disk/by-label; ln -sf ${fixture.disk("site")} /dev/disk/by-label/site`);
-    const {
-      field: cluster,
-      follow,
-      sh,
-      attempt,
-      powerOff,
-    } = await recipeCluster(t).finally(() => t.after(() => fixture.close()));
+    const cluster = await recipeCluster(t).finally(() => t.after(() => fixture.close()));
     const served = async (text: string): Promise<void> =>
       assert.equal(
-        await eventually(() => sh("client", "curl -fsS --max-time 2 http://192.0.2.10/page"), "the page"),
+        await eventually(() => cluster.sh("client", "curl -fsS --max-time 2 http://192.0.2.10/page"), "the page"),
         text,
       );
 
-    await follow("docs/agents/filesystem.md");
+    await followRecipe(cluster, "docs/agents/filesystem.md");
     const first = cluster.node(await cluster.runs(cluster.node("n1"), "site"));
-    await sh(first, "echo one > /srv/site/page");
+    await cluster.sh(first, "echo one > /srv/site/page");
     await served("one");
 
     const second = cluster.node(first.name === "n2" ? "n3" : "n2");
-    await sh(first, `systole resource move site-disk ${second.name} --wait`);
+    await cluster.sh(first, `systole resource move site-disk ${second.name} --wait`);
     await served("one");
-    assert.notEqual((await attempt(first, "mountpoint /srv/site")).code, 0);
-    await sh(second, "echo two > /srv/site/page; sync /srv/site/page");
+    assert.notEqual((await cluster.attempt(first, "mountpoint /srv/site")).code, 0);
+    await cluster.sh(second, "echo two > /srv/site/page; sync /srv/site/page");
 
-    await powerOff(second);
+    await cluster.powerOff(second);
     await cluster.runs(first, "site", (on) => on !== second.name);
     await served("two");
 
     const clone =
       "systole resource create all filesystem --clone --disabled --param device=/dev/sdx --param directory=/mnt/all --param type=ext4";
-    const refused = await attempt(first, clone);
+    const refused = await cluster.attempt(first, clone);
     assert.notEqual(refused.code, 0);
     assert.match(refused.out + refused.err, /forceClone/);
-    await sh(first, `${clone} --param forceClone=true`);
+    await cluster.sh(first, `${clone} --param forceClone=true`);
   });
 }
 
-inPrivateMounts("the recipe of filesystem, in namespaces of its own", defineTests, skip);
+inNamespaces("the recipe of filesystem, in namespaces of its own", { skip }, defineTests);

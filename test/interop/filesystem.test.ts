@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { inNamespaces } from "../lab/namespaces.ts";
 import { AgentHarness } from "./agent-harness.ts";
-import { inPrivateMounts } from "./private-mounts.ts";
 
 function run(program: string, ...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });
@@ -30,7 +30,7 @@ async function occupant(directory: string, script: string): Promise<ChildProcess
   return child;
 }
 
-inPrivateMounts("filesystem, in a mount namespace of its own", () => {
+inNamespaces("filesystem, in a mount namespace of its own", {}, () => {
   describe("filesystem with the real mount", () => {
     let folder = "";
     let image = "";

@@ -2,27 +2,24 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { requires } from "../lab/requires.ts";
+import { Testbed } from "../lab/testbed.ts";
 import { ANSIBLE, MONITORING } from "../soak/front-ends/automation.ts";
 import { play, prepareCluster } from "../soak/front-ends/judge.ts";
 import { SYSTOLE } from "../soak/front-ends/systole.ts";
 import { WALK_THROUGH } from "../soak/front-ends/walk-through.ts";
-import { missing } from "./agent-harness.ts";
-import { Lab } from "./lab/lab.ts";
-import { privateMountsMissing } from "./private-mounts.ts";
 
-const skip =
-  privateMountsMissing() ??
-  missing({
-    pcs: "pcs",
-    crm: "crmsh",
-    ha_cluster_exporter: "prometheus-hacluster-exporter",
-    apache2: "apache2-bin",
-    curl: "curl",
-    xmllint: "libxml2-utils",
-  });
+const skip = requires("namespaces", {
+  pcs: "pcs",
+  crm: "crmsh",
+  ha_cluster_exporter: "prometheus-hacluster-exporter",
+  apache2: "apache2-bin",
+  curl: "curl",
+  xmllint: "libxml2-utils",
+});
 
 test("Debian's pcs, crmsh and ha_cluster_exporter work on a live cluster", { skip }, async (t) => {
-  const lab = await Lab.start(t, "systole");
+  const lab = await Testbed.start(t, "systole");
   await prepareCluster(lab);
   for (const chapter of [WALK_THROUGH, ANSIBLE, MONITORING, SYSTOLE])
     for await (const { command, fault } of play(lab, chapter))

@@ -10,8 +10,9 @@ import type { TestContext } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
-import { enterMachine } from "./enter-machine.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import type { Requirement } from "../lab/requires.ts";
+import { besideDaemon } from "../lab/testbed.ts";
+import { LAB } from "./fence-harness.ts";
 
 /** Addresses of the Systole nodes. The daemons n1, n2, … are at 10.78.0.1, 10.78.0.2, … */
 export const ADDRESSES = { ts1: "10.78.0.11", ts2: "10.78.0.12", ts3: "10.78.0.13" } as const;
@@ -19,11 +20,7 @@ export const ADDRESSES = { ts1: "10.78.0.11", ts2: "10.78.0.12", ts3: "10.78.0.1
 /** A node of Systole. */
 export type Ours = keyof typeof ADDRESSES;
 
-/** The reason why the lab is unavailable, or false. */
-export function heartbeatMissing(): string | false {
-  if (process.getuid?.() !== 0) return "root, to make network namespaces";
-  return missing({ cl_status: "heartbeat", ip: "iproute2" });
-}
+export const HEARTBEAT: readonly Requirement[] = ["../shared/lab", "namespaces", { cl_status: "heartbeat" }];
 
 /** One cluster, removed when the test ends. */
 export class HeartbeatLab {
@@ -124,7 +121,7 @@ export class HeartbeatLab {
 
   /** Command prefix that runs a program in a node's network namespace. */
   enter(node: string): readonly string[] {
-    return enterMachine(join(this.#directory, "lab", node, "pid"));
+    return besideDaemon(join(this.#directory, "lab", node, "pid"));
   }
 
   #file(node: string, name: string): string {

@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
+import { requires } from "../lab/requires.ts";
+import { HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
-const skip = heartbeatMissing();
+const skip = requires(...HEARTBEAT);
 /** Each test uses a different medium and digest. All nine pairs take minutes: `npm run soak -- heartbeat`. */
 const MEDIA = process.env["SYSTOLE_ALL_MEDIA"] === "1" ? ["ucast", "bcast", "mcast"] : [];
 const DIGESTS = ["crc", "md5", "sha1"];

@@ -7,8 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-harness.ts";
-import { inPrivateNetwork } from "./private-network.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 import { ocfAgentMissing, type Parameters, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const V4 = { address: "192.0.2.10/24", device: "eth0" };
@@ -169,9 +170,9 @@ function withOnlyIp(t: TestContext) {
   return { agents, install, path };
 }
 
-const skip = ocfAgentMissing("IPaddr2") || missing({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
+const skip = ocfAgentMissing("IPaddr2") || requires({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
 
-inPrivateNetwork("ip-address beside IPaddr2", { skip }, () => {
+inNamespaces("ip-address beside IPaddr2", { skip }, () => {
   sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");
   sideBySide({ ours: "ip-address", theirs: "IPaddr2", translate, reset }, SITUATIONS);
 

@@ -5,8 +5,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
-import { AgentHarness, missing } from "./agent-harness.ts";
-import { inPrivateNetwork } from "./private-network.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 
 const PROBE = { intervalMs: 0 };
 
@@ -40,9 +41,9 @@ function node(t: TestContext) {
   });
 }
 
-const skip = missing({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
+const skip = requires({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
 
-inPrivateNetwork("ip-address and the node's routes", { skip }, () => {
+inNamespaces("ip-address and the node's routes", { skip }, () => {
   sh("mount -t sysfs sysfs /sys");
 
   for (const [name, own, prefix, isApart] of [

@@ -8,25 +8,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { eventually } from "../eventually.ts";
+import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
 const HERE = `systole-ip-${process.pid}-a`;
 const THERE = `systole-ip-${process.pid}-b`;
 const DEVICE = "v0";
 const WRONG_PLACE = "02:00:00:00:00:01";
-
-/** The missing prerequisite of this test, or undefined. */
-function missing(): string | undefined {
-  if (process.platform !== "linux") return "Linux";
-  if (process.getuid?.() !== 0) return "root, to make network namespaces";
-  for (const program of ["ip", "arping"]) {
-    if (spawnSync(program, ["-V"]).error !== undefined)
-      return `the program ${program} (Debian: iproute2, iputils-arping)`;
-  }
-  const tried = spawnSync("ip", ["netns", "add", HERE]);
-  if (tried.status !== 0) return `the right to make a network namespace (${tried.stderr.toString().trim()})`;
-  return spawnSync("ip", ["netns", "del", HERE]).status === 0 ? undefined : "the right to remove a network namespace";
-}
 
 function ip(...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync("ip", args, { encoding: "utf8" });
@@ -46,9 +34,9 @@ function programsInside(): string {
   return directory;
 }
 
-const lacking = missing();
+const skip = requires("namespaces", { arping: "iputils-arping" });
 
-describe("ip-address with the real ip", { skip: lacking === undefined ? false : `missing: ${lacking}` }, () => {
+describe("ip-address with the real ip", { skip }, () => {
   let directory = "";
   let agents: AgentHarness;
 

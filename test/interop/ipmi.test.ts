@@ -9,8 +9,9 @@ import ipmi from "../../plugins/fence/ipmi/mod.ts";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
+import { requires } from "../lab/requires.ts";
 import { realUdp } from "../real-udp.ts";
-import { ADDRESS, FenceHarness, missing, reasonOf } from "./fence-harness.ts";
+import { ADDRESS, FenceHarness, reasonOf } from "./fence-harness.ts";
 
 /** Where a response is expected: a simulator may wait seconds for a core. */
 const PATIENT_MS = 60_000;
@@ -23,7 +24,7 @@ const ENGINES = [
 ] as const;
 
 for (const { engine, needs, suites } of ENGINES) {
-  describe(`ipmi with a BMC of ${engine}`, { skip: missing(needs) }, () => {
+  describe(`ipmi with a BMC of ${engine}`, { skip: requires("../shared/lab", needs) }, () => {
     const harness = new FenceHarness("bmc-sim");
     let port = 0;
     const account = () => ({ port: `${port}`, username: "admin", password: "secret" });
@@ -67,7 +68,7 @@ for (const { engine, needs, suites } of ENGINES) {
       harness.device("fault", "none");
     });
 
-    const withoutAgent = missing({ fence_ipmilan: "fence-agents", ipmitool: "ipmitool" });
+    const withoutAgent = requires("../shared/lab", { fence_ipmilan: "fence-agents", ipmitool: "ipmitool" });
     test("fence_ipmilan does the same", { skip: withoutAgent }, async () => {
       const { port: ipport, ...user } = account();
       const parameters = {

@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { Cluster, configuration } from "../lab/cluster.ts";
-import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
+import { requires } from "../lab/requires.ts";
+import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
+import { ADDRESSES, HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
 const LEAST_BYTES = 2 ** 20;
 /** Attributes for each of three nodes; 1 kB each, incompressible. */
@@ -40,16 +41,14 @@ async function carryLargeConfiguration(cluster: Cluster): Promise<void> {
   assert.ok(!cluster.watch.events.slice(since).some(({ code }) => code === "fenced"), "nobody seemed to be lost");
 }
 
-test("1 MB over corosync", { skip: corosyncMissing() }, async (t) => {
-  const lab = new CorosyncLab(3, "--no-pacemaker");
+test("1 MB over corosync", { skip: requires(...COROSYNC) }, async (t) => {
+  const lab = new CorosyncRing(3, "--no-pacemaker");
   t.after(() => lab.remove());
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000, mainSilenceMs: 30_000 };
-  await carryLargeConfiguration(
-    await Cluster.create(t, { config, machines: (node, command) => [...lab.enter(node.name), ...command] }),
-  );
+  await carryLargeConfiguration(await Cluster.create(t, { config, machines: machinesOf(lab) }));
 });
 
-test("1 MB over heartbeat, beside a real daemon", { skip: heartbeatMissing() }, async (t) => {
+test("1 MB over heartbeat, beside a real daemon", { skip: requires(...HEARTBEAT) }, async (t) => {
   const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
   const links = Object.entries(ADDRESSES).map(([name, address], at) => ({
     id: at + 1,
@@ -59,7 +58,7 @@ test("1 MB over heartbeat, beside a real daemon", { skip: heartbeatMissing() }, 
   const transport = { name: "heartbeat", parameters: lab.files("n1") };
   const cluster = await Cluster.create(t, {
     prefix: "ts",
-    machines: (node, command) => [...lab.enter(node.name), ...command],
+    machines: machinesOf(lab),
     config: { nodes: links, transport, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 },
   });
   await carryLargeConfiguration(cluster);

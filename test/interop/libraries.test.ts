@@ -10,14 +10,14 @@ import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
 import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
-import { missing } from "./agent-harness.ts";
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
-import { inPrivateNetwork } from "./private-network.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
 const skip = existsSync(POSTGRESQL)
-  ? missing({ "redis-server": "redis-server", openssl: "openssl", setpriv: "util-linux" })
+  ? requires({ "redis-server": "redis-server", openssl: "openssl", setpriv: "util-linux" })
   : `missing: ${POSTGRESQL} (Debian: postgresql)`;
 
 /** The service that an agent controls, observed without the agent. */
@@ -99,7 +99,7 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
   };
 }
 
-inPrivateNetwork("npm libraries in a cluster", { skip }, () => {
+inNamespaces("npm libraries in a cluster", { skip, hosts: {} }, () => {
   test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
     const all = await services(t);
     const cluster = await Cluster.create(t, {

@@ -4,83 +4,93 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { recipeCluster, recipesMissing } from "./recipe.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = recipesMissing() || missing({ arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
 const TWO_NODES = { quorum: { twoNode: true } };
 
 test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the operator without; no commit is discarded", {
-  skip: skip || missing({ pg_ctlcluster: "postgresql" }),
+  skip: skip || requires({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field: cluster, follow, sh } = await recipeCluster(t, 2, TWO_NODES);
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
   const [one, two] = [cluster.node("n1"), cluster.node("n2")];
   const data = "/var/lib/postgresql/15/main";
   /** Resolves with a command that finds the commit in a kept directory. */
   const commit = async (node: ClusterNode, table: string) => {
     const create = `SET synchronous_commit = local; CREATE TABLE ${table} AS SELECT 'only in ${table}'`;
     const sql = `${create}; SELECT pg_relation_filepath('${table}')`;
-    return `grep -q 'only in ${table}' ${data}.kept-*/${await sh(node, `runuser -u postgres -- psql -XAtqc "${sql}"`)}`;
+    return `grep -q 'only in ${table}' ${data}.kept-*/${await cluster.sh(node, `runuser -u postgres -- psql -XAtqc "${sql}"`)}`;
   };
   const pgCtl = (node: ClusterNode, verb: string) =>
-    sh(node, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${data} ${verb}`);
-  await follow("docs/agents/postgresql.md");
+    cluster.sh(node, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${data} ${verb}`);
+  await followRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
 
-  await sh(one, "systole maintenance on --yes --wait");
+  await cluster.sh(one, "systole maintenance on --yes --wait");
   await pgCtl(two, "promote");
   const findOnOld = await commit(one, "old");
   await pgCtl(one, "stop");
-  await sh(one, "systole resource cleanup db; systole maintenance off --yes");
+  await cluster.sh(one, "systole resource cleanup db; systole maintenance off --yes");
   await promotedOn(cluster, one, 2, (node) => node === "n2");
-  await sh(one, findOnOld);
+  await cluster.sh(one, findOnOld);
 
-  await sh(one, "systole maintenance on --yes --wait");
+  await cluster.sh(one, "systole maintenance on --yes --wait");
   await pgCtl(two, "stop");
   await pgCtl(one, "promote");
   const findOnRival = await commit(one, "rival");
-  await sh(one, "systole maintenance off --yes");
+  await cluster.sh(one, "systole maintenance off --yes");
   const choice = "systole resource action db accept-loss --node n2";
-  const status = async () => (await sh(one, "systole status")).replace(/\s+/g, " ");
+  const status = async () => (await cluster.sh(one, "systole status")).replace(/\s+/g, " ");
   await eventually(async () => (await status()).includes(choice), "the advice", { state: status });
-  await sh(one, `${choice} --yes`);
+  await cluster.sh(one, `${choice} --yes`);
   await promotedOn(cluster, one, 2, (node) => node === "n2");
-  await sh(one, findOnRival);
+  await cluster.sh(one, findOnRival);
 });
 
 test("Redis: a primary that was restarted by hand is replaced, and one that refuses writes survives a restart", {
-  skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
+  skip: skip || requires({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 2, TWO_NODES);
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
   const one = cluster.node("n1");
   const client = "redis-cli -e --no-auth-warning -a my-password";
   const cli = `timeout 60 ${client}`;
-  const set = (key: string) => eventually(() => sh("client", `timeout 5 ${client} -h 192.0.2.10 SET ${key} kept`), key);
+  const set = (key: string) =>
+    eventually(() => cluster.sh("client", `timeout 5 ${client} -h 192.0.2.10 SET ${key} kept`), key);
   const primary = async () => cluster.node(await cluster.runs(one, "kv-ip"));
   const pid = `${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p'`;
-  await follow("docs/agents/redis.md");
+  await followRecipe(cluster, "docs/agents/redis.md");
   await set("before");
 
   const first = await primary();
-  await sh(first, `systole maintenance on --yes --wait; ${cli} SHUTDOWN`);
-  await eventually(() => sh(first, `runuser -u redis -- redis-server /etc/redis/redis.conf; ${cli} PING`), "a server");
+  await cluster.sh(first, `systole maintenance on --yes --wait; ${cli} SHUTDOWN`);
+  await eventually(
+    () => cluster.sh(first, `runuser -u redis -- redis-server /etc/redis/redis.conf; ${cli} PING`),
+    "a server",
+  );
   await set("meanwhile");
   for (const node of cluster.nodes)
-    await eventually(async () => (await sh(node, `${cli} GET meanwhile`)) === "kept", `the key on ${node.name}`);
-  const stray = await sh(first, `${pid}; systole maintenance off --yes >/dev/null`);
-  await eventually(async () => (await attempt(first, `test -e /proc/${stray}/cwd`)).code !== 0, "the server's end");
+    await eventually(
+      async () => (await cluster.sh(node, `${cli} GET meanwhile`)) === "kept",
+      `the key on ${node.name}`,
+    );
+  const stray = await cluster.sh(first, `${pid}; systole maintenance off --yes >/dev/null`);
+  await eventually(
+    async () => (await cluster.attempt(first, `test -e /proc/${stray}/cwd`)).code !== 0,
+    "the server's end",
+  );
   await set("after");
 
   const second = await primary();
-  await sh(second, `${cli} CONFIG SET maxmemory 1 min-replicas-to-write 5`);
-  assert.match((await attempt(second, `${cli} SET more refused 2>&1`)).out, /OOM|NOREPLICAS/);
-  const marker = () => sh(second, `${cli} FCALL_RO systole_position 0`);
+  await cluster.sh(second, `${cli} CONFIG SET maxmemory 1 min-replicas-to-write 5`);
+  assert.match((await cluster.attempt(second, `${cli} SET more refused 2>&1`)).out, /OOM|NOREPLICAS/);
+  const marker = () => cluster.sh(second, `${cli} FCALL_RO systole_position 0`);
   const earlier = await marker();
   await eventually(async () => (await marker()) !== earlier, "a new marker");
   const limits = `${cli} CONFIG GET maxmemory; ${cli} CONFIG GET min-replicas-to-write`;
-  assert.equal(await sh(second, limits), "maxmemory\n1\nmin-replicas-to-write\n5");
-  await sh(one, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
+  assert.equal(await cluster.sh(second, limits), "maxmemory\n1\nmin-replicas-to-write\n5");
+  await cluster.sh(one, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
   await set("last");
-  assert.equal(await sh("client", `${cli} -h 192.0.2.10 EXISTS before meanwhile after`), "3");
+  assert.equal(await cluster.sh("client", `${cli} -h 192.0.2.10 EXISTS before meanwhile after`), "3");
 });

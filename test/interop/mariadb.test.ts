@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Cluster } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
-import { missing } from "./agent-harness.ts";
+import { requires } from "../lab/requires.ts";
 import { agentsMissing, begin, first, inside, perNode, promotable, promoted } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
 const skip =
-  agentsMissing("heartbeat/mariadb") || missing({ mariadbd: "mariadb-server", mariadb: "mariadb-client", bc: "bc" });
+  agentsMissing("heartbeat/mariadb") || requires({ mariadbd: "mariadb-server", mariadb: "mariadb-client", bc: "bc" });
 
 /** Used for replication and for the test's queries. */
 const USER = { name: "copier", password: "secret" };

@@ -9,15 +9,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;
 const SERVICE = `<primitive id="app" class="ocf" provider="heartbeat" type="anything"><instance_attributes id="app-i">${pairs("app", { binfile: "/bin/sleep", cmdline_options: "86399" })}</instance_attributes></primitive>`;
 
-const skip =
-  process.getuid?.() === 0
-    ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" })
-    : "root, to make network namespaces";
+const skip = requires("namespaces", "../shared/lab", { corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" });
 
 test("a Pacemaker service keeps running while Systole takes over", { skip }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-move-"));

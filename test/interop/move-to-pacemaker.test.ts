@@ -9,7 +9,8 @@ import { test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;
 
@@ -40,10 +41,7 @@ function documentedScripts(): string[] {
   return [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, script = ""]) => script);
 }
 
-const skip =
-  process.getuid?.() === 0
-    ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" })
-    : "root, to make network namespaces";
+const skip = requires("namespaces", "../shared/lab", { corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" });
 
 test("services keep running while Pacemaker takes over", { skip }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-back-"));

@@ -7,8 +7,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-harness.ts";
-import { inPrivateNetwork } from "./private-network.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 import { type Harness, ocfAgentMissing, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const URL = "http://127.0.0.1:8080/";
@@ -132,9 +133,9 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   },
 };
 
-const skip = ocfAgentMissing("nginx") || missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl" });
+const skip = ocfAgentMissing("nginx") || requires({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl" });
 
-inPrivateNetwork("nginx beside its OCF agent", { skip }, () => {
+inNamespaces("nginx beside its OCF agent", { skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
   sideBySide(
     { ours: "nginx", theirs: "nginx", translate: ({ configuration = "" }) => ({ configfile: configuration }) },

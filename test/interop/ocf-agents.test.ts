@@ -7,15 +7,12 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { type Cluster, processesOf } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive, promotable, promoted } from "./ocf-cluster.ts";
 
 const SERVICE_ADDRESS = `${LINKS[0]}100`;
 
 const skip = agentsMissing("heartbeat/IPaddr2", "pacemaker/Stateful");
-
-function missing(program: string): string | false {
-  return spawnSync("which", [program]).status === 0 ? false : `the program ${program} is missing`;
-}
 
 describe("OCF agents", { skip }, () => {
   test("a Dummy runs on one node, and after the node's death on another", async (t) => {
@@ -49,7 +46,7 @@ describe("OCF agents", { skip }, () => {
   });
 
   test("a group of Filesystem, IPaddr2, IPsrcaddr and nginx moves, and its service outlives the node's process", {
-    skip: missing("nginx"),
+    skip: requires({ nginx: "nginx" }),
   }, async (t) => {
     const cluster = await begin(t, webGroup);
     const before = await cluster.runs(first(cluster), "files");
@@ -78,7 +75,7 @@ describe("OCF agents", { skip }, () => {
   });
 
   test("redis replicates, and its replica is promoted when the primary's node dies", {
-    skip: missing("redis-server"),
+    skip: requires({ "redis-server": "redis-server" }),
   }, async (t) => {
     const cluster = await begin(t, redis);
     // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other processes' limits.
@@ -105,7 +102,7 @@ describe("OCF agents", { skip }, () => {
   });
 
   test("PostgreSQL replicates to a hot standby, which takes over", {
-    skip: missing(join(postgresDirectory(), "initdb")),
+    skip: requires({ [join(postgresDirectory(), "initdb")]: "postgresql" }),
   }, async (t) => {
     const constraints = `<rsc_colocation id="with" rsc="address" with-rsc="sql-clone" with-rsc-role="Promoted" score="INFINITY"/>
 <rsc_order id="after" first="sql-clone" first-action="promote" then="address" then-action="start" symmetrical="false"/>`;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { type Cluster, processesOf } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
-import { missing } from "./agent-harness.ts";
+import { requires } from "../lab/requires.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
@@ -33,7 +33,7 @@ function site(cluster: Cluster): string {
 }
 
 test("Apache restarts after a crash, and fails over when its node dies", {
-  skip: agentsMissing("heartbeat/apache", "heartbeat/IPaddr2") || missing({ apache2: "apache2-bin", curl: "curl" }),
+  skip: agentsMissing("heartbeat/apache", "heartbeat/IPaddr2") || requires({ apache2: "apache2-bin", curl: "curl" }),
 }, async (t) => {
   const cluster = await begin(t, site);
   const one = await cluster.runs(first(cluster), "web");

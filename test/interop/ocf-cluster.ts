@@ -2,20 +2,21 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { given } from "../../runtime/kernel/objects.ts";
 import { Cluster, type ClusterNode, configuration, pairs, processesOf } from "../lab/cluster.ts";
-import { LINKS, networksMissing } from "../lab/network.ts";
+import { LINKS } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
 
 /** The reason why these agents cannot run here, or false. */
 export function agentsMissing(...agents: readonly string[]): string | false {
-  const gone = agents.filter((agent) => !existsSync(join(AGENTS, agent)));
-  if (gone.length === 0) return networksMissing() ?? false;
-  return `the agents ${gone.join(", ")} are missing: install resource-agents and pacemaker-resource-agents`;
+  const packageOf = (agent: string) =>
+    agent.startsWith("pacemaker/") ? "pacemaker-resource-agents" : "resource-agents";
+  return requires("namespaces", ...agents.map((agent) => ({ [join(AGENTS, agent)]: packageOf(agent) })));
 }
 
 export type Values = Readonly<Record<string, string>>;

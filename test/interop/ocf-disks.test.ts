@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { allowed, type Cluster } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
-import { missing } from "./agent-harness.ts";
+import { requires } from "../lab/requires.ts";
 import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, procDirectory } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
@@ -73,7 +73,7 @@ function nfsServer(t: TestContext, cluster: Cluster): string {
 test("a disk moves with its mount options and its exports: on request, and when its node dies", {
   skip:
     agentsMissing("heartbeat/Filesystem", "heartbeat/exportfs") ||
-    missing({ "mkfs.ext4": "e2fsprogs", exportfs: "nfs-kernel-server" }),
+    requires({ "mkfs.ext4": "e2fsprogs", exportfs: "nfs-kernel-server" }),
 }, async (t) => {
   const cluster = await begin(t, (of) => nfsServer(t, of));
   const disk = join(cluster.directory, "disk");
@@ -126,7 +126,7 @@ function volumeGroup(t: TestContext, cluster: Cluster, name: string): string {
 }
 
 test("LVM-activate reports what is missing, and activates a volume", {
-  skip: agentsMissing("heartbeat/LVM-activate") || missing({ vgcreate: "lvm2", dmsetup: "dmsetup" }),
+  skip: agentsMissing("heartbeat/LVM-activate") || requires({ vgcreate: "lvm2", dmsetup: "dmsetup" }),
 }, async (t) => {
   const name = `systole_${process.pid}`;
   const cluster = await begin(t, (of) => volumeGroup(t, of, name), { nodes: 1 });

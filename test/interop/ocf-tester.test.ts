@@ -9,8 +9,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { PROGRAM } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { privateMountsMissing } from "./private-mounts.ts";
+import { requires } from "../lab/requires.ts";
 
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TIME_MS = 240_000;
@@ -79,7 +78,7 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
   });
 
   for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {
-    const skip = missing({ "ocf-tester": "resource-agents", [program]: debian }) || (privateMountsMissing() ?? false);
+    const skip = requires({ "ocf-tester": "resource-agents", [program]: debian }, "namespaces");
     test(name, { skip }, () => {
       const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, directory], { encoding: "utf8" });
       assert.equal(exported.status, 0, exported.stderr);

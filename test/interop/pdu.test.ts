@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
 import { freePort } from "../free-port.ts";
-import { ADDRESS, FenceHarness, missing, reasonOf } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { ADDRESS, FenceHarness, reasonOf } from "./fence-harness.ts";
 
 const MODELS = ["apc", "eaton", "raritan"] as const;
 const PASSWORDS = { password: "authsecret", privacyPassword: "privsecret" };
@@ -23,7 +24,7 @@ const READINGS = {
 } as const;
 
 for (const model of MODELS) {
-  const skip = missing({ snmpd: "snmpd", python3: "python3" });
+  const skip = requires("../shared/lab", { snmpd: "snmpd", python3: "python3" });
   describe(`pdu with a power switch of ${model}`, { skip }, () => {
     const harness = new FenceHarness("pdu-sim");
     let port = 0;

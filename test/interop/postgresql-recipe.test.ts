@@ -4,63 +4,70 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { recipeCluster, recipesMissing } from "./recipe.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", nft: "nftables", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", {
+  pg_ctlcluster: "postgresql",
+  nft: "nftables",
+  arping: "iputils-arping",
+});
 const DATA = "/var/lib/postgresql/15/main";
 const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr 192.0.2.1-192.0.2.3 drop'`;
 
 test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
   skip,
 }, async (t) => {
-  const { field: cluster, follow, sh, attempt, powerOff } = await recipeCluster(t);
+  const cluster = await recipeCluster(t);
   const [one, two, three] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
   const sql = (text: string) =>
-    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
+    cluster.sh(
+      "client",
+      `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
+    );
   const shows = (node: ClusterNode, pattern: RegExp) =>
-    eventually(async () => pattern.test(await sh(node, "systole status")), `status shows ${pattern}`);
-  await follow("docs/agents/postgresql.md");
+    eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
+  await followRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
   // A changed parameter restarts every instance, also the one that is demoted first.
-  await sh(one, "systole resource update db --param killAfter=40s --yes --wait");
+  await cluster.sh(one, "systole resource update db --param killAfter=40s --yes --wait");
   await promotedOn(cluster, two, 3);
-  await sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
+  await cluster.sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
   await eventually(() => sql("SELECT 1"), "the database after the restart");
 
-  await sh(one, "systole standby n3 --wait");
-  await sh(
+  await cluster.sh(one, "systole standby n3 --wait");
+  await cluster.sh(
     three,
     `rm -r ${DATA}; runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -N -D ${DATA}; touch ${DATA}/mine`,
   );
-  await sh(one, "systole online n3");
+  await cluster.sh(one, "systole online n3");
   await shows(one, /resource reinit db --node n3/);
-  await sh(one, "systole resource reinit db --node n3 --yes");
+  await cluster.sh(one, "systole resource reinit db --node n3 --yes");
   await promotedOn(cluster, two, 3);
-  await sh(three, `test -f ${DATA}.kept-*/mine`);
+  await cluster.sh(three, `test -f ${DATA}.kept-*/mine`);
 
-  await sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
+  await cluster.sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
   assert.equal((await promotedOn(cluster, one, 3)).name, "n2");
   await eventually(() => sql("INSERT INTO patients VALUES (2)").then(() => true), "a write after the switchover");
   const lastId = `runuser -u postgres -- psql -XAtc 'SELECT max(id) FROM patients'`;
-  await eventually(async () => (await sh(three, lastId)) === "2", "that write on n3");
+  await eventually(async () => (await cluster.sh(three, lastId)) === "2", "that write on n3");
 
   // From here on, only n1 confirms commits.
-  await sh(three, CUT);
+  await cluster.sh(three, CUT);
   await sql("INSERT INTO patients VALUES (3)");
-  assert.equal((await attempt(one, "systole resource move db-clone n3 --promoted --yes")).code, 1);
-  await sh(one, "systole standby n1 --wait");
-  await powerOff(two);
+  assert.equal((await cluster.attempt(one, "systole resource move db-clone n3 --promoted --yes")).code, 1);
+  await cluster.sh(one, "systole standby n1 --wait");
+  await cluster.powerOff(two);
   await shows(one, /accept-loss --node n3/);
-  assert.equal(await sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
+  assert.equal(await cluster.sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
 
   // The only standby with the last commit returns as a file copy of unknown age.
-  await sh(one, `cp -a ${DATA} ${DATA}.backup; rm -r ${DATA}; mv ${DATA}.backup ${DATA}; systole online n1`);
+  await cluster.sh(one, `cp -a ${DATA} ${DATA}.backup; rm -r ${DATA}; mv ${DATA}.backup ${DATA}; systole online n1`);
   await shows(one, /restored from a backup/);
 
-  await sh(three, "nft delete table ip cut; systole resource action db accept-loss --node n3 --yes");
+  await cluster.sh(three, "nft delete table ip cut; systole resource action db accept-loss --node n3 --yes");
   assert.equal(await eventually(() => sql("SELECT max(id) FROM patients"), "the accepted data"), "2");
 });

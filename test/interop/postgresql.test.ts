@@ -3,13 +3,13 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
@@ -44,9 +44,7 @@ wal_log_hints = on\nshared_buffers = 16MB\nfsync = off\nwal_keep_size = 64MB\n`,
   return { dataDirectory: join(own, "data"), configuration: join(own, "postgresql.conf"), socket: own };
 }
 
-const missing = existsSync(BINARIES) ? undefined : `missing: ${BINARIES} (Debian: postgresql)`;
-
-const skip = networksMissing() ?? missing ?? false;
+const skip = requires("namespaces", { [BINARIES]: "postgresql" });
 const count = "SELECT count(*) FROM patients";
 
 /** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
@@ -71,11 +69,11 @@ async function replicating(t: TestContext, program: (cluster: Cluster) => string
   assert.equal(sql(one, "CREATE TABLE patients AS SELECT generate_series(1, 1000) AS id"), "");
   for (const node of cluster.nodes) await pollUntil(`the rows on ${node.name}`, () => sql(node, count), "1000");
 
-  return { field: cluster, one, two, three, own, sql, first };
+  return { cluster, one, two, three, own, sql, first };
 }
 
 test("PostgreSQL fails over with its data, and the old primary is rewound", { skip }, async (t) => {
-  const { field: cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  const { cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
   await cluster.powerOff(one);
   const second = await promotedOn(cluster, two, 2, (on) => on !== "n1");
   assert.equal(sql(second, "INSERT INTO patients VALUES (1001)"), "");
@@ -104,7 +102,7 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
 test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over between the releases", {
   skip: skip || releaseMissing("5ee2072"),
 }, async (t) => {
-  const { field: cluster, one, two, three, own, sql, first } = await replicating(t, () => releaseProgram("5ee2072"));
+  const { cluster, one, two, three, own, sql, first } = await replicating(t, () => releaseProgram("5ee2072"));
   const postmaster = ({ name }: ClusterNode) =>
     readFileSync(join(own[name]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
   const upgrade = async (node: ClusterNode) => {

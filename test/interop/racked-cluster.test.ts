@@ -10,7 +10,8 @@ import { type TestContext, test } from "node:test";
 import type { FencingRecord } from "../../runtime/model/status/schema.ts";
 import { freePort } from "../free-port.ts";
 import { Cluster, type ClusterNode, configuration, dummy, pairs } from "../lab/cluster.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
 const POLL_INTERVAL_MS = 20;
 const LOGIN = { username: "admin", password: "secret" };
@@ -112,7 +113,7 @@ const LEVELS = ["n1", "n2", "n3"].flatMap((target) =>
   ),
 );
 
-const skip = missing({ python3: "python3", snmpd: "snmpd" });
+const skip = requires("../shared/lab", { python3: "python3", snmpd: "snmpd" });
 
 test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, misreports or has no power", {
   skip,

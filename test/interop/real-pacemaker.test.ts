@@ -9,15 +9,18 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
-import { LAB, missing } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
 const PORT = "9633";
 const CALLERS = ["n1", "n2"] as const;
 
-const skip =
-  process.getuid?.() === 0
-    ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2", python3: "python3" })
-    : "root, to make network namespaces";
+const skip = requires("namespaces", "../shared/lab", {
+  corosync: "corosync",
+  pacemakerd: "pacemaker",
+  ip: "iproute2",
+  python3: "python3",
+});
 
 test("Pacemaker reboots a node, and fences a dead one, through an exported device", { skip }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-pacemaker-"));

@@ -4,27 +4,31 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip =
-  recipesMissing() ||
-  missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", arping: "iputils-arping", ping: "iputils-ping" });
+const skip = requires("namespaces", "overlays", {
+  nginx: "nginx-light",
+  haproxy: "haproxy",
+  curl: "curl",
+  arping: "iputils-arping",
+  ping: "iputils-ping",
+});
 
 /** For polling, while the address may lead nowhere. */
 const GET = "curl -fsS --max-time 2 http://192.0.2.10/";
 /** Must succeed at the first attempt. */
 const GET_ONCE = "curl -fsS --max-time 60 http://192.0.2.10/";
 
-async function clientSucceeds({ sh }: RecipeCluster, script: string): Promise<string> {
-  return await eventually(() => sh("client", script), script);
+async function clientSucceeds(cluster: Cluster, script: string): Promise<string> {
+  return await eventually(() => cluster.sh("client", script), script);
 }
 
 /** Cuts the power of the node that runs the resource, and waits for the failover. */
-async function failOver({ field: cluster, powerOff }: RecipeCluster, resource: string): Promise<ClusterNode> {
+async function failOver(cluster: Cluster, resource: string): Promise<ClusterNode> {
   const victim = cluster.node(await cluster.runs(cluster.node("n1"), resource));
-  await powerOff(victim);
+  await cluster.powerOff(victim);
   const witness = cluster.node(victim.name === "n1" ? "n2" : "n1");
   return cluster.node(await cluster.runs(witness, resource, (on) => on !== victim.name));
 }
@@ -32,48 +36,48 @@ async function failOver({ field: cluster, powerOff }: RecipeCluster, resource: s
 test("the recipe of ip-address", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   const ping = "ping -c 1 -W 1 192.0.2.10 && ping -c 1 -W 1 2001:db8::10";
-  await cluster.follow("docs/agents/ip-address.md");
+  await followRecipe(cluster, "docs/agents/ip-address.md");
   await clientSucceeds(cluster, ping);
   const node = await failOver(cluster, "app-ip");
-  assert.equal(await cluster.field.runs(node, "app"), node.name);
+  assert.equal(await cluster.runs(node, "app"), node.name);
   await clientSucceeds(cluster, ping);
 });
 
 test("the recipe of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
-  await cluster.follow("docs/agents/nginx.md");
+  await followRecipe(cluster, "docs/agents/nginx.md");
   await cluster.sh("client", GET_ONCE);
   const pidOn = (node: ClusterNode) => eventually(() => cluster.sh(node, "grep . /run/nginx.pid"), "nginx runs");
-  const pids = await Promise.all(cluster.field.nodes.map(pidOn));
+  const pids = await Promise.all(cluster.nodes.map(pidOn));
   const node = await failOver(cluster, "web-ip");
   await clientSucceeds(cluster, GET);
-  assert.equal(await pidOn(node), pids[cluster.field.nodes.indexOf(node)], "only the address has moved");
+  assert.equal(await pidOn(node), pids[cluster.nodes.indexOf(node)], "only the address has moved");
 });
 
 test("a typo in nginx.conf leaves the site up, and is reported until a reload succeeds", { skip }, async (t) => {
-  const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 1);
+  const cluster = await recipeCluster(t, 1);
   const node = cluster.node("n1");
   const count = (code: RegExp) =>
     cluster.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
-  const isShown = async () => (await sh(node, "systole status")).replace(/^Recent$.*/ms, "").includes("oops");
-  await follow("docs/agents/nginx.md");
-  const pid = await sh(node, "cat /run/nginx.pid");
+  const isShown = async () => (await cluster.sh(node, "systole status")).replace(/^Recent$.*/ms, "").includes("oops");
+  await followRecipe(cluster, "docs/agents/nginx.md");
+  const pid = await cluster.sh(node, "cat /run/nginx.pid");
 
-  await sh(node, "echo 'oops;' > /etc/nginx/conf.d/typo.conf");
-  const refused = await attempt(node, "systole resource update web --param revision=2 --wait");
+  await cluster.sh(node, "echo 'oops;' > /etc/nginx/conf.d/typo.conf");
+  const refused = await cluster.attempt(node, "systole resource update web --param revision=2 --wait");
   assert.equal(refused.code, 1);
   assert.match(refused.err, /unknown directive "oops"/);
   await eventually(isShown, "status shows the error");
 
   // A probe finds the service with parameters that it has not applied; an unrelated change is not blamed.
-  await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
+  await cluster.sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
   await cluster.runs(node, "web");
-  await sh("client", GET_ONCE);
+  await cluster.sh("client", GET_ONCE);
   await eventually(isShown, "status still shows it");
 
-  await sh(node, "rm /etc/nginx/conf.d/typo.conf; systole resource update web --param revision=3 --wait");
+  await cluster.sh(node, "rm /etc/nginx/conf.d/typo.conf; systole resource update web --param revision=3 --wait");
   await eventually(async () => !(await isShown()), "the error is gone");
-  assert.equal(await sh(node, "cat /run/nginx.pid"), pid);
+  assert.equal(await cluster.sh(node, "cat /run/nginx.pid"), pid);
   assert.equal(count(/^reload-agent-(done|failed)$/), 2);
 });
 
@@ -84,7 +88,7 @@ test("the recipe of haproxy", { skip }, async (t) => {
   const server = 'http.createServer((_, out) => out.end("backend")).listen(8080)';
   const backend = spawn(program, [...words, process.execPath, "-e", server], { stdio: "ignore" });
   t.after(() => backend.kill("SIGKILL"));
-  await cluster.follow("docs/agents/haproxy.md");
+  await followRecipe(cluster, "docs/agents/haproxy.md");
   assert.equal(await clientSucceeds(cluster, GET), "backend");
   await failOver(cluster, "balancer");
   assert.equal(await clientSucceeds(cluster, GET), "backend");

@@ -5,9 +5,12 @@ import { X509Certificate } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
 import { freePort } from "../free-port.ts";
-import { ADDRESS, FenceHarness, missing, reasonOf } from "./fence-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { ADDRESS, FenceHarness, reasonOf } from "./fence-harness.ts";
 
-describe("redfish with a third-party BMC", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
+describe("redfish with a third-party BMC", {
+  skip: requires("../shared/lab", { python3: "python3", openssl: "openssl" }),
+}, () => {
   const harness = new FenceHarness("redfish-sim");
   let port = 0;
   let certificate = "";

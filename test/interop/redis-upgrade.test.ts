@@ -5,14 +5,12 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
-import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const skip =
-  releaseMissing("5ee2072") ||
-  (networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }));
+  releaseMissing("5ee2072") || requires("namespaces", { "redis-server": "redis-server", "redis-cli": "redis-tools" });
 
 test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });

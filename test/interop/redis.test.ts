@@ -3,24 +3,31 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip =
-  recipesMissing() ||
-  missing({ "redis-server": "redis-server", "redis-cli": "redis-tools", arping: "iputils-arping", openssl: "openssl" });
+const skip = requires("namespaces", "overlays", {
+  "redis-server": "redis-server",
+  "redis-cli": "redis-tools",
+  arping: "iputils-arping",
+  openssl: "openssl",
+});
 
 const CLI = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
 const VIRTUAL_IP = "-h 192.0.2.10";
 
 /** `cli`: the client with its options. */
-function redisIn({ field: cluster, sh, attempt }: RecipeCluster, cli = CLI) {
-  const state = async () => (await attempt(cluster.node("n1"), "systole status")).out;
+function redisIn(cluster: Cluster, cli = CLI) {
+  const state = async () => (await cluster.attempt(cluster.node("n1"), "systole status")).out;
   const answers = (host: string, command: string, wanted: RegExp) =>
-    eventually(async () => assert.match(await sh("client", `${cli} ${host} ${command}`), wanted) ?? true, command, {
-      state,
-    });
+    eventually(
+      async () => assert.match(await cluster.sh("client", `${cli} ${host} ${command}`), wanted) ?? true,
+      command,
+      {
+        state,
+      },
+    );
   /** Resolves with the primary, once all these nodes could take over. */
   const settled = async (nodes: readonly ClusterNode[] = cluster.nodes): Promise<ClusterNode> => {
     const [witness = cluster.node("n1")] = nodes;
@@ -36,7 +43,7 @@ function redisIn({ field: cluster, sh, attempt }: RecipeCluster, cli = CLI) {
   };
   const others = (node: ClusterNode) => cluster.nodes.filter((one) => one !== node);
   const crash = (node: ClusterNode) =>
-    sh(node, `kill -KILL $(${cli.replace("5", "60")} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
+    cluster.sh(node, `kill -KILL $(${cli.replace("5", "60")} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
   return { answers, settled, others, crash };
 }
 
@@ -44,16 +51,15 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   skip,
 }, async (t) => {
   const cluster = await recipeCluster(t);
-  const { sh } = cluster;
   const { answers, settled, others } = redisIn(cluster);
-  await cluster.follow("docs/agents/redis.md");
+  await followRecipe(cluster, "docs/agents/redis.md");
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
 
   const [second = first] = others(first);
   const writer = cluster.attempt("client", `${CLI.replace("5", "120")} ${VIRTUAL_IP} -r -1 -i 0.002 INCR count`);
   await answers(VIRTUAL_IP, "EXISTS count", /1/);
-  await sh(
+  await cluster.sh(
     first,
     `systole resource move kv-clone ${second.name} --promoted --yes; systole resource clear kv-clone --yes`,
   );
@@ -62,16 +68,16 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   // The reply to the last write may have been lost when the address moved.
   await answers(VIRTUAL_IP, "GET count", new RegExp(`^(${acknowledged}|${Number(acknowledged) + 1})$`));
 
-  await sh(first, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
+  await cluster.sh(first, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
   const third = await settled();
   await answers(VIRTUAL_IP, "SET after kept", /OK/);
   for (const { id } of others(third)) await answers(`-h 192.0.2.${id}`, "GET after", /kept/);
 
   const [damaged = third] = others(third);
   const damage = 'for file in /var/lib/redis/appendonlydir/*.incr.aof; do echo damage >>"$file"; done';
-  await sh(damaged, `systole standby ${damaged.name} --wait; ${damage}; systole online ${damaged.name} --wait`);
+  await cluster.sh(damaged, `systole standby ${damaged.name} --wait; ${damage}; systole online ${damaged.name} --wait`);
   await answers(`-h 192.0.2.${damaged.id}`, "GET after", /kept/);
-  await sh(damaged, "grep -q damage /var/lib/redis/appendonlydir.kept-*/*.incr.aof");
+  await cluster.sh(damaged, "grep -q damage /var/lib/redis/appendonlydir.kept-*/*.incr.aof");
   await settled();
   await cluster.powerOff(third);
   await settled(others(third));
@@ -82,29 +88,28 @@ test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a fo
   skip,
 }, async (t) => {
   const cluster = await recipeCluster(t);
-  const { field, sh } = cluster;
-  const certificate = await sh(
+  const certificate = await cluster.sh(
     "client",
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=redis -addext subjectAltName=IP:127.0.0.1 -keyout -",
   );
   const files = ["cert", "key", "ca-cert"].map((name) => `tls-${name}-file /etc/redis/tls.pem`).join("\n");
   const settings = `${files}\ntls-auth-clients optional\nrename-command CONFIG ""\nrepl-diskless-sync-delay 0`;
-  for (const node of field.nodes)
-    await sh(
+  for (const node of cluster.nodes)
+    await cluster.sh(
       node,
       `echo '${certificate}' >/etc/redis/tls.pem
       echo 'bind *\nrequirepass my-password\nmasterauth my-password\n${settings}' >>/etc/redis/redis.conf`,
     );
   const createDatabase = (node: ClusterNode, key: string) =>
-    sh(
+    cluster.sh(
       node,
       `rm -f /var/lib/redis/dump.rdb; runuser -u redis -- redis-server /etc/redis/redis.conf
       until ${CLI} SET ${key} kept; do sleep 0.1; done; ${CLI} SHUTDOWN SAVE`,
     );
   const { answers, settled, others, crash } = redisIn(cluster, `${CLI} --tls --insecure`);
-  const first = field.node("n3");
+  const first = cluster.node("n3");
   await createDatabase(first, "existing");
-  await sh(
+  await cluster.sh(
     first,
     `systole resource create kv redis --promotable --monitor 1s --param password=my-password --param tlsCa=/etc/redis/tls.pem \
       --param "addresses=n1=192.0.2.1 n2=192.0.2.2 n3=192.0.2.3"
@@ -120,17 +125,17 @@ test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a fo
   await settled();
   await answers("-h 192.0.2.3", "MGET existing unsaved", /^kept\nkept$/);
 
-  await sh(second, "systole standby n3 --yes --wait");
+  await cluster.sh(second, "systole standby n3 --yes --wait");
   await createDatabase(first, "foreign");
-  await sh(second, "systole online n3");
+  await cluster.sh(second, "systole online n3");
   await eventually(
     async () => /reinit kv --node n3/.test((await cluster.attempt(second, "systole status")).out),
     "advice",
   );
   assert.notEqual((await cluster.attempt(second, "systole resource move kv-clone n3 --promoted --yes")).code, 0);
   await answers("-h 192.0.2.3", "GET foreign", /kept/);
-  await sh(second, "systole resource reinit kv --node n3 --yes");
+  await cluster.sh(second, "systole resource reinit kv --node n3 --yes");
   assert.equal(await settled(), second);
   await answers("-h 192.0.2.3", "MGET foreign unsaved", /^kept$/);
-  await sh(first, "grep -q foreign /var/lib/redis/dump.rdb.kept-*");
+  await cluster.sh(first, "grep -q foreign /var/lib/redis/dump.rdb.kept-*");
 });

@@ -12,7 +12,7 @@ test("an older node coordinates changes during the upgrade, and the roster start
   skip: releaseMissing("5ee2072"),
 }, async (t) => {
   const {
-    field: cluster,
+    cluster,
     one,
     two,
     three,

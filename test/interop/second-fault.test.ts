@@ -4,34 +4,36 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
-import { missing } from "./agent-harness.ts";
-import { recipeCluster, recipesMissing } from "./recipe.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = recipesMissing() || missing({ arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
 
 test("PostgreSQL loses no commit when two primaries in a row lose power with WAL that they have not sent", {
-  skip: skip || missing({ pg_ctlcluster: "postgresql" }),
+  skip: skip || requires({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field: cluster, follow, sh, powerOff } = await recipeCluster(t);
+  const cluster = await recipeCluster(t);
   const [one, two] = [cluster.node("n1"), cluster.node("n2")];
   const sql = (text: string) =>
-    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
+    cluster.sh(
+      "client",
+      `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
+    );
   const commit = (id: number) => eventually(() => sql(`INSERT INTO patients VALUES (${id})`), `commit ${id}`);
   const crash = async (node: ClusterNode) => {
-    await sh("client", `ip link set lan${node.id} down`);
+    cluster.networks?.cable(node.id, "service", false);
     const unsent = "SET synchronous_commit = local; INSERT INTO patients SELECT 0 FROM generate_series(1, 5000)";
-    await sh(node, `runuser -u postgres -- psql -Xqc '${unsent}'`);
-    await powerOff(node);
+    await cluster.sh(node, `runuser -u postgres -- psql -Xqc '${unsent}'`);
+    await cluster.powerOff(node);
   };
   const powerOn = async (node: ClusterNode) => {
     // No reboot has emptied /run, and the dead server may still be a zombie.
-    await sh(node, "rm -f /run/postgresql/.s.* /var/lib/postgresql/15/main/postmaster.pid");
-    await sh(node, "ip address flush dev eth0 to 192.0.2.10/32");
-    await sh("client", `ip link set lan${node.id} up`);
+    await cluster.sh(node, "rm -f /run/postgresql/.s.* /var/lib/postgresql/15/main/postmaster.pid");
+    await cluster.sh(node, "ip address flush dev eth0 to 192.0.2.10/32");
     cluster.start(node);
   };
-  await follow("docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
@@ -45,43 +47,49 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
   await promotedOn(cluster, one, 3);
   const ids = `runuser -u postgres -- psql -XAtc 'SELECT array_agg(DISTINCT id) FROM patients'`;
   for (const node of cluster.nodes)
-    await eventually(async () => assert.equal(await sh(node, ids), "{1,2,3}") ?? true, `the commits on ${node.name}`);
+    await eventually(
+      async () => assert.equal(await cluster.sh(node, ids), "{1,2,3}") ?? true,
+      `the commits on ${node.name}`,
+    );
 });
 
 test("Redis keeps its keys when the server is killed just after a switchover to it, and restarts empty", {
-  skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
+  skip: skip || requires({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field: cluster, follow, sh } = await recipeCluster(t);
+  const cluster = await recipeCluster(t);
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
-  const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
+  const set = (key: string) => eventually(() => cluster.sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
   const hasKey = (node: ClusterNode, key: string) =>
-    eventually(async () => (await sh(node, `${cli} GET ${key}`)) === "kept", `${key} on ${node.name}`);
-  await follow("docs/agents/redis.md");
+    eventually(async () => (await cluster.sh(node, `${cli} GET ${key}`)) === "kept", `${key} on ${node.name}`);
+  await followRecipe(cluster, "docs/agents/redis.md");
   await set("before");
   for (const node of cluster.nodes) await hasKey(node, "before");
   const first = await cluster.runs(cluster.node("n1"), "kv-ip");
   const second = cluster.node(first === "n1" ? "n2" : "n1");
   const move = `systole resource move kv-clone ${second.name} --promoted --yes`;
-  await eventually(() => sh(second, move), "a switchover, once its target is in sync");
+  await eventually(() => cluster.sh(second, move), "a switchover, once its target is in sync");
   const pid = `$(${cli.replace("5", "60")} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`;
-  await sh(second, `kill -KILL ${pid}; rm -rf /var/lib/redis/*; systole resource clear kv-clone --yes`);
+  await cluster.sh(second, `kill -KILL ${pid}; rm -rf /var/lib/redis/*; systole resource clear kv-clone --yes`);
   await set("after");
   for (const node of cluster.nodes) for (const key of ["after", "before"]) await hasKey(node, key);
 });
 
 test("Redis fails over on two nodes although the fence takes longer than the lag limit", {
-  skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
+  skip: skip || requires({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field: cluster, follow, sh, powerOff } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password -h 192.0.2.10";
   const one = cluster.node("n1");
-  await follow("docs/agents/redis.md");
-  await sh(one, "systole resource update power --param pcmk_delay_base=25s --yes --wait");
-  await eventually(() => sh("client", `${cli} SET before kept`), "a write");
-  await eventually(async () => /replicas in sync 1/.test(await sh(one, "systole status")), "a replica in sync");
+  await followRecipe(cluster, "docs/agents/redis.md");
+  await cluster.sh(one, "systole resource update power --param pcmk_delay_base=25s --yes --wait");
+  await eventually(() => cluster.sh("client", `${cli} SET before kept`), "a write");
+  await eventually(async () => /replicas in sync 1/.test(await cluster.sh(one, "systole status")), "a replica in sync");
   const primary = cluster.node(await cluster.runs(one, "kv-ip"));
   for (const node of cluster.nodes)
-    await eventually(async () => (await sh(node, `${cli.replace(/ -h .*/, "")} GET before`)) === "kept", "the key");
-  await powerOff(primary);
-  await eventually(async () => (await sh("client", `${cli} GET before`)) === "kept", "the failover");
+    await eventually(
+      async () => (await cluster.sh(node, `${cli.replace(/ -h .*/, "")} GET before`)) === "kept",
+      "the key",
+    );
+  await cluster.powerOff(primary);
+  await eventually(async () => (await cluster.sh("client", `${cli} GET before`)) === "kept", "the failover");
 });

@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Cluster, configuration, dummy, pairs } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { resettingMachines } from "../lab/machine.ts";
+import { requires } from "../lab/requires.ts";
 import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const SIZE = 1_048_576;
@@ -17,13 +18,6 @@ function run(program: string, ...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });
   assert.equal(status, 0, `${program} ${args.join(" ")}: ${stderr}`);
   return stdout;
-}
-
-function missing(): string | false {
-  if (spawnSync("sbd", ["-h"]).error !== undefined) return "the program sbd (Debian: sbd)";
-  const tried = spawnSync("losetup", ["--find"], { encoding: "utf8" });
-  if (tried.status !== 0) return `loop devices (${tried.stderr.trim()})`;
-  return networksMissing() ?? false;
 }
 
 /** A loop device that lasts until the test ends. */
@@ -42,13 +36,13 @@ function makeDisk(t: TestContext): string {
 }
 
 test("sbd resets one of two nodes and its service fails over; sbd reads what Systole writes", {
-  skip: missing(),
+  skip: requires("namespaces", "loop devices", { sbd: "sbd" }),
 }, async (t) => {
   const disk = makeDisk(t);
   const cluster = await Cluster.create(t, {
     nodes: 2,
     losesNodes: true,
-    machines: true,
+    machines: resettingMachines,
     networks: true,
     config: { quorum: { twoNode: true } },
   });

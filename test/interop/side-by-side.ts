@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { exitStatusOf } from "../../runtime/services/executor/ocf.ts";
 import { readPage } from "../docs/pages.ts";
+import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
 const OCF_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
@@ -42,7 +43,7 @@ export interface Pair {
 }
 
 export function ocfAgentMissing(name: string): string | false {
-  return existsSync(join(OCF_AGENTS, name)) ? false : `missing: ocf:heartbeat:${name} (Debian: resource-agents)`;
+  return requires({ [join(OCF_AGENTS, name)]: "resource-agents" });
 }
 
 function formatExitCode(rc: number | null): string {

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Cluster, type ClusterNode, type ClusterOptions, configuration, processesOf } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
-import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
+import type { Machines } from "../lab/machine.ts";
+import { SYSTEMD, type SystemdMachine, systemdMachines, UNIT } from "../lab/machines/systemd.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = systemdMissing() ?? networksMissing() ?? false;
+const skip = requires(...SYSTEMD);
 
 /** From docs/start.md of release 0.1.0. */
 const EARLIER_UNIT = `[Unit]
@@ -31,23 +32,22 @@ CPUSchedulingPriority=10
 WantedBy=multi-user.target
 `;
 
-async function begin(t: TestContext, machines: SystemdMachines, options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.create(t, { networks: true, machines: machines.command, ...options });
-  t.after(() => machines.remove());
+async function begin(t: TestContext, machines: Machines<SystemdMachine>, options: ClusterOptions = {}) {
+  const cluster = await Cluster.create(t, { networks: true, ...options, machines });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   return cluster;
 }
 
 test("systemd receives a node's readiness and status", { skip }, async (t) => {
-  const machines = new SystemdMachines((node) =>
+  const machines = systemdMachines((node) =>
     node.name === "n3" ? EARLIER_UNIT.replace("KillMode=process\n", "") : UNIT,
   );
   const cluster = await begin(t, machines);
   const [one, , three] = cluster.nodes;
   assert.ok(one && three);
   const show = (node: ClusterNode, property: string) =>
-    machines.run(node, "systemctl", "show", "--value", `--property=${property}`, "systole");
+    cluster.machine(node).run("systemctl", "show", "--value", `--property=${property}`, "systole");
   const waitForStatus = (node: ClusterNode, status: string) =>
     cluster.until(`systemd says of ${node.name}: ${status}`, () =>
       show(node, "StatusText") === status ? true : undefined,
@@ -56,7 +56,7 @@ test("systemd receives a node's readiness and status", { skip }, async (t) => {
   await waitForStatus(one, "member, 3 of 3 nodes, quorum");
   assert.equal(show(one, "ActiveState"), "active");
   assert.deepEqual([show(three, "ActiveState"), show(three, "StatusText")], ["active", ""]);
-  machines.run(one, "systemctl", "reload", "systole");
+  cluster.machine(one).run("systemctl", "reload", "systole");
   assert.match(cluster.log(one), /SIGHUP: the log file/);
   await waitForStatus(one, "member, 3 of 3 nodes, quorum");
   assert.equal(show(one, "ActiveState"), "active");
@@ -66,14 +66,14 @@ test("systemd receives a node's readiness and status", { skip }, async (t) => {
   assert.match(out, /"node":"n3","topic":"limits","text":"[^"]*After=remote-fs.target corosync.service/);
   assert.doesNotMatch(out, /"node":"n[12]","topic":"limits"/);
 
-  machines.run(three, "systemctl", "stop", "systole");
+  cluster.machine(three).run("systemctl", "stop", "systole");
   await waitForStatus(one, "member, 2 of 3 nodes, quorum");
-  machines.run(one, "systemctl", "stop", "systole");
+  cluster.machine(one).run("systemctl", "stop", "systole");
   assert.deepEqual([show(one, "ActiveState"), show(one, "Result")], ["inactive", "success"]);
 });
 
 test("systemd restarts a hung node, and its services keep running", { skip }, async (t) => {
-  const machines = new SystemdMachines(() => UNIT.replace(/^WatchdogSec=.*$/m, "WatchdogSec=1"));
+  const machines = systemdMachines(() => UNIT.replace(/^WatchdogSec=.*$/m, "WatchdogSec=1"));
   const cluster = await begin(t, machines, { nodes: 1, config: { detectionTimeoutMs: 800 } });
   const [one] = cluster.nodes;
   assert.ok(one);
@@ -82,12 +82,12 @@ test("systemd restarts a hung node, and its services keep running", { skip }, as
   const [service] = await processesOf(cluster, one, "sleep");
   assert.ok(service);
   const show = (property: string) =>
-    machines.run(one, "systemctl", "show", "--value", `--property=${property}`, "systole");
+    cluster.machine(one).run("systemctl", "show", "--value", `--property=${property}`, "systole");
   assert.equal(show("NRestarts"), "0", "a shorter limit than the node needs does not count");
   // The others replace a silent node after 3 + 0.8 s: WatchdogSec is longer than that, whatever the unit says.
   assert.equal(show("WatchdogUSec"), "7.600000s");
 
-  machines.run(one, "kill", "-STOP", show("MainPID"));
+  cluster.machine(one).run("kill", "-STOP", show("MainPID"));
   await cluster.until("systemd starts the node again", () => (show("NRestarts") === "1" ? true : undefined));
   await cluster.together(one);
   await cluster.runs(one, "app");

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
-import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
+import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = systemdMissing() ?? networksMissing() ?? false;
+const skip = requires(...SYSTEMD);
 
 /** The ordering of these targets on a real machine. */
 const TARGETS = {
@@ -34,17 +34,15 @@ const byAgent = (id: string, unit = `${id}.service`) => agent(id, "systemd-unit"
 
 /** One machine, whose `share` is to be mounted on `data` as a network file system. */
 async function begin(t: TestContext) {
-  const machines = new SystemdMachines();
-  const cluster = await Cluster.create(t, { nodes: 1, networks: true, machines: machines.command });
-  t.after(() => machines.remove());
+  const machines = systemdMachines();
+  const cluster = await Cluster.create(t, { nodes: 1, networks: true, machines });
   const node = cluster.node("n1");
   const [share, data] = [join(node.directory, "share"), join(node.directory, "data")];
   for (const directory of [share, data]) mkdirSync(directory, { recursive: true });
-  const systemctl = (...words: readonly string[]) => machines.run(node, "systemctl", ...words);
+  const systemctl = (...words: readonly string[]) => cluster.machine(node).run("systemctl", ...words);
   return {
-    field: cluster,
+    cluster,
     node,
-    machines,
     share,
     data,
     systemctl,
@@ -53,7 +51,7 @@ async function begin(t: TestContext) {
     service: (orders = "") =>
       `[Unit]\n${orders}\n[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 1; systemctl list-units --state=active --plain >${data}/%N'\n`,
     async start(units: Readonly<Record<string, string>>, members: string, last: string): Promise<void> {
-      for (const [name, text] of Object.entries({ ...TARGETS, ...units })) machines.unit(node, name, text);
+      for (const [name, text] of Object.entries({ ...TARGETS, ...units })) cluster.machine(node).unit(name, text);
       cluster.start(node);
       await cluster.together(node);
       const resources = `<group id="site">${members}</group>`;
@@ -92,7 +90,7 @@ test("the cluster stops units in its order, before network file systems and what
 test("an ordering that would create a cycle is omitted with a warning; doctor finds a later one", {
   skip,
 }, async (t) => {
-  const { start, shutDown, service, disk, share, field: cluster, node, machines, systemctl } = await begin(t);
+  const { start, shutDown, service, disk, share, cluster, node, systemctl } = await begin(t);
   const units = {
     "first.service": service(),
     "direct.service": service("After=systole.service"),
@@ -106,7 +104,7 @@ test("an ordering that would create a cycle is omitted with a warning; doctor fi
   const findings = async () => (await cluster.systole(node, "doctor", "--json")).out;
   assert.doesNotMatch(await findings(), /"limits"/);
   const reorder = (text: string) => {
-    machines.unit(node, "first.service.d/late.conf", text);
+    cluster.machine(node).unit("first.service.d/late.conf", text);
     systemctl("daemon-reload");
   };
   reorder("[Unit]\nAfter=helper.service\n");
@@ -130,7 +128,7 @@ test("the stop of a unit that systemd would stop after the node does not wait fo
 });
 
 test("a unit that keeps running without the node keeps its network file system", { skip }, async (t) => {
-  const { start, shutDown, service, disk, share, field: cluster, node } = await begin(t);
+  const { start, shutDown, service, disk, share, cluster, node } = await begin(t);
   await start({ "db.service": service() }, disk + byClass("db"), "db");
   const { code, err } = await cluster.systole(node, "maintenance", "on", "--yes");
   assert.equal(code, 0, err);

@@ -6,10 +6,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
-import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
+import { SYSTEMD, type SystemdMachine, systemdMachines } from "../lab/machines/systemd.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = systemdMissing() ?? networksMissing() ?? false;
+const skip = requires(...SYSTEMD);
 
 const operations = (id: string, stop = "60s") =>
   `<operations><op id="${id}-monitor" name="monitor" interval="500ms" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="180s"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
@@ -32,12 +32,11 @@ async function begin(
   units: (node: ClusterNode) => Readonly<Record<string, string>>,
   resources: string,
   constraints = "",
-): Promise<{ readonly field: Cluster; readonly machines: SystemdMachines; readonly witness: ClusterNode }> {
-  const machines = new SystemdMachines();
-  const cluster = await Cluster.create(t, { networks: true, machines: machines.command });
-  t.after(() => machines.remove());
+): Promise<{ readonly cluster: Cluster<SystemdMachine>; readonly witness: ClusterNode }> {
+  const machines = systemdMachines();
+  const cluster = await Cluster.create(t, { networks: true, machines });
   for (const node of cluster.nodes) {
-    for (const [name, text] of Object.entries(units(node))) machines.unit(node, name, text);
+    for (const [name, text] of Object.entries(units(node))) cluster.machine(node).unit(name, text);
     cluster.start(node);
   }
   await cluster.together(...cluster.nodes);
@@ -45,17 +44,13 @@ async function begin(
   assert.ok(witness);
   const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: cluster.directory })}</instance_attributes></primitive>`;
   await cluster.give(witness, configuration(cluster, { fencing, resources, constraints }));
-  return { field: cluster, machines, witness };
+  return { cluster, witness };
 }
 
 test("systemd units are monitored, restarted, moved, and stopped in the cluster's order", { skip }, async (t) => {
   const service = (node: ClusterNode, more = "") =>
     `[Service]\nExecStart=/bin/sleep infinity\nRestart=always\nExecStop=/bin/sh -c 'systemctl is-active db.service >> ${node.directory}/%p-ends'\n${more}`;
-  const {
-    field: cluster,
-    machines,
-    witness,
-  } = await begin(
+  const { cluster, witness } = await begin(
     t,
     (node) => ({ "db.service": service(node), "app@.service": service(node) }),
     `<group id="shop">${unit("db")}${agent("app", "app@one.service")}</group>`,
@@ -64,7 +59,10 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
   const stateOn = (node: ClusterNode, name: string) =>
-    machines.run(node, "systemctl", "show", "--value", "--property=ActiveState,NRestarts", name).replace(/\s+/g, " ");
+    cluster
+      .machine(node)
+      .run("systemctl", "show", "--value", "--property=ActiveState,NRestarts", name)
+      .replace(/\s+/g, " ");
   await cluster.runs(witness, "app", (on) => on === "n1");
   for (const name of ["db", "app@one"])
     assert.deepEqual([stateOn(one, name), stateOn(two, name)], ["0 active", "0 inactive"], name);
@@ -74,7 +72,7 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
     ["app", "app@one"],
   ] as const) {
     const since = cluster.watch.events.length;
-    machines.run(one, "systemctl", "kill", "--signal=SIGKILL", name);
+    cluster.machine(one).run("systemctl", "kill", "--signal=SIGKILL", name);
     await cluster.event(`${id} again`, since, ({ code, resource }) => code === "start-done" && resource === id);
     await cluster.runs(witness, "app", (on) => on === "n1");
     assert.equal(stateOn(one, name), "0 active", "the cluster has restarted it, and systemd has not");
@@ -88,7 +86,7 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
 
   // As at the start of a shutdown, systemd tries to stop everything at once.
   const since = cluster.watch.events.length;
-  machines.run(one, "systemctl", "start", "--job-mode=replace-irreversibly", "shutdown.target");
+  cluster.machine(one).run("systemctl", "start", "--job-mode=replace-irreversibly", "shutdown.target");
   await cluster.runs(witness, "app", (on) => on !== "n1");
   const ends = (name: string) =>
     readFileSync(join(one.directory, `${name}-ends`), "utf8")
@@ -127,18 +125,14 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
     const [byClass, byAgent] = [`c-${name}`, `a-${name}`];
     return unit(byClass, once(byClass)) + agent(byAgent, `${byAgent}.service`, { meta: once(byAgent) });
   });
-  const {
-    field: cluster,
-    machines,
-    witness,
-  } = await begin(
+  const { cluster, witness } = await begin(
     ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
   );
   // Its slow stop runs concurrently with the rest of the test.
   const deaf = cluster.node("n2");
   await cluster.event("deaf runs", 0, ({ code, resource }) => code === "start-done" && resource === "deaf");
-  machines.unit(deaf, "deaf.service", "");
+  cluster.machine(deaf).unit("deaf.service", "");
   const since = cluster.watch.events.length;
   const stopped = cluster.systole(witness, "resource", "stop", "deaf");
 
@@ -150,7 +144,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
 
   await cluster.event("slow starts", 0, ({ code, resource }) => code === "start" && resource === "slow");
   assert.equal(
-    machines.run(cluster.node("n1"), "systemctl", "show", "--value", "--property=ActiveState", "slow"),
+    cluster.machine(cluster.node("n1")).run("systemctl", "show", "--value", "--property=ActiveState", "slow"),
     "activating",
   );
   assert.ok(!cluster.watch.events.some(({ code, resource }) => code === "start-done" && resource === "slow"));
@@ -160,7 +154,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   const { code, err } = await stopped;
   assert.equal(code, 0, err);
   await cluster.event("deaf has stopped", since, ({ code, resource }) => code === "stop-done" && resource === "deaf");
-  const state = machines.run(deaf, "systemctl", "show", "--value", "--property=ActiveState", "deaf");
+  const state = cluster.machine(deaf).run("systemctl", "show", "--value", "--property=ActiveState", "deaf");
   assert.equal(state, "inactive", "also when its file is gone");
   assert.deepEqual(
     cluster.watch.events.slice(since).filter(({ code }) => /fence/.test(code)),

@@ -8,8 +8,8 @@ import { buildPackage } from "../../runtime/packaging/build-package.ts";
 import { toolsPackage } from "../../runtime/packaging/tools-package.ts";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { missing } from "./agent-harness.ts";
-import { inPrivateMounts } from "./private-mounts.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
 
 const NAME = "systole-pacemaker-tools";
 const WORK = "/run/work";
@@ -130,34 +130,30 @@ function replacesPacemaker(): void {
   assert.equal(reached(), "systole");
 }
 
-const skip = missing({ pacemakerd: "pacemaker", pcs: "pcs", crm: "crmsh" });
+const skip = requires({ pacemakerd: "pacemaker", pcs: "pcs", crm: "crmsh" });
 
-inPrivateMounts(
-  "the package of Pacemaker's commands",
-  () => {
-    test("it installs beside Pacemaker, follows the manager that runs, replaces Pacemaker, and leaves no trace", async () => {
-      for (const script of [MACHINE, SYSTOLE_STAND_IN, standIn("1")]) sh(script);
-      for (const name of ["pacemaker", "pacemaker-cli-utils", "pcs"]) sh(repack(name));
-      const before = sh(SNAPSHOT);
-      await startPacemaker();
-      installsBesidePacemaker(await build("1"));
-      sh("systole cluster init new --node solo --address 127.0.0.1 --set persistTimeoutMs=60000");
-      choosesWhileBothRun();
+inNamespaces("the package of Pacemaker's commands", { skip }, () => {
+  test("it installs beside Pacemaker, follows the manager that runs, replaces Pacemaker, and leaves no trace", async () => {
+    for (const script of [MACHINE, SYSTOLE_STAND_IN, standIn("1")]) sh(script);
+    for (const name of ["pacemaker", "pacemaker-cli-utils", "pcs"]) sh(repack(name));
+    const before = sh(SNAPSHOT);
+    await startPacemaker();
+    installsBesidePacemaker(await build("1"));
+    sh("systole cluster init new --node solo --address 127.0.0.1 --set persistTimeoutMs=60000");
+    choosesWhileBothRun();
 
-      // The next release has one tool less.
-      sh(`${standIn("2")}; mkdir dist; cp -r ${ROOT}/dist/cluster-tools dist; rm dist/cluster-tools/crm_master`);
-      const next = await build("2", `${WORK}/dist`);
-      withoutGap(() => dpkg(`--install systole.deb ${next} pacemaker-cli-utils.deb`));
-      sh(`cmp /usr/sbin/crm_master ${WORK}/pacemaker-cli-utils/usr/sbin/crm_master`);
-      assert.equal(reached(), "pacemaker");
+    // The next release has one tool less.
+    sh(`${standIn("2")}; mkdir dist; cp -r ${ROOT}/dist/cluster-tools dist; rm dist/cluster-tools/crm_master`);
+    const next = await build("2", `${WORK}/dist`);
+    withoutGap(() => dpkg(`--install systole.deb ${next} pacemaker-cli-utils.deb`));
+    sh(`cmp /usr/sbin/crm_master ${WORK}/pacemaker-cli-utils/usr/sbin/crm_master`);
+    assert.equal(reached(), "pacemaker");
 
-      // In this PID namespace, these are the daemons that the test has started.
-      sh("kill -KILL $(pidof pacemakerd) $(pidof /usr/lib/pacemaker/pacemaker-*) $(pidof corosync)");
-      await eventually(() => reached() === "systole", "Pacemaker is gone");
-      replacesPacemaker();
-      withoutGap(() => dpkg(`--purge ${NAME}`));
-      assert.equal(sh(SNAPSHOT), before);
-    });
-  },
-  skip,
-);
+    // In this PID namespace, these are the daemons that the test has started.
+    sh("kill -KILL $(pidof pacemakerd) $(pidof /usr/lib/pacemaker/pacemaker-*) $(pidof corosync)");
+    await eventually(() => reached() === "systole", "Pacemaker is gone");
+    replacesPacemaker();
+    withoutGap(() => dpkg(`--purge ${NAME}`));
+    assert.equal(sh(SNAPSHOT), before);
+  });
+});

@@ -13,17 +13,23 @@ import { type TestContext, test } from "node:test";
 import { readPage } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { eventually } from "../eventually.ts";
-import { LAB, missing } from "./fence-harness.ts";
-import { type RecipeCluster, recipeMachines, recipesMissing } from "./recipe.ts";
+import type { Cluster } from "../lab/cluster.ts";
+import { recipeMachines } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
+import { LAB } from "./fence-harness.ts";
 
-const skip =
-  recipesMissing() || missing({ python3: "python3", nginx: "nginx-light", curl: "curl", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", "../shared/lab", {
+  python3: "python3",
+  nginx: "nginx-light",
+  curl: "curl",
+  arping: "iputils-arping",
+});
 
 /** The IPMI command Chassis Control with the argument "power down". */
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
 
 /** The simulator listens only on loopback, so every machine gets its own copy of each BMC. Returns a function that reads a BMC's logs. */
-async function startBmcs(t: TestContext, { field: cluster, sh }: RecipeCluster): Promise<(node: string) => string> {
+async function startBmcs(t: TestContext, cluster: Cluster): Promise<(node: string) => string> {
   const directory = mkdtempSync(join(tmpdir(), "systole-tutorial-"));
   const simulator = join(LAB, "bmc-sim");
   const copies = cluster.nodes.flatMap((host) =>
@@ -36,7 +42,7 @@ async function startBmcs(t: TestContext, { field: cluster, sh }: RecipeCluster):
   });
   for (const { host, target, name } of copies) {
     const options = `--engine py --addr 127.0.0.${100 + target.id} --port 623 --user fencing --password my-password`;
-    await sh(host, `LAB_DIR=${directory} ${simulator} start ${name} ${options}`);
+    await cluster.sh(host, `LAB_DIR=${directory} ${simulator} start ${name} ${options}`);
   }
   return (node) =>
     copies
@@ -54,13 +60,13 @@ function adapt(script: string, token: string): string {
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
-function runOn({ field: cluster, sh }: RecipeCluster, machine: string, script: string): Promise<string> {
-  if (machine === "client") return sh("client", script);
+function runOn(cluster: Cluster, machine: string, script: string): Promise<string> {
+  if (machine === "client") return cluster.sh("client", script);
   const node = cluster.node(machine);
   const quoted = `'${`hostname ${machine}\n${script}`.replaceAll("'", `'\\''`)}'`;
   // The variable lets the harness find and kill the node when the test ends.
   const environment = `env -u SYSTOLE_SOCKET SYSTOLE_POWER_DOMAIN=${cluster.directory}/${machine}`;
-  return sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
+  return cluster.sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
 }
 
 test("the tutorial leads from empty machines to a failover that a client sees", { skip }, async (t) => {

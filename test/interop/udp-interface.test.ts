@@ -1,14 +1,13 @@
-// Tests that broadcast and multicast survive the removal and re-creation of an interface, as when a network service restarts. The test file re-executes itself
-// in a private network namespace.
+// Tests that broadcast and multicast survive the removal and re-creation of an interface, as when a network service
+// restarts.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { grantedUdp } from "../../runtime/plugin-host/capabilities/network/udp.ts";
 import { eventually } from "../eventually.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
 
-const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
 const GROUP = { address: "239.66.7.8", device: "ha0" };
 
 function ip(...args: readonly string[]): void {
@@ -22,7 +21,7 @@ function makeInterface(address: string): void {
   for (const one of ["lo", "ha1", GROUP.device]) ip("link", "set", one, "up");
 }
 
-if (process.env[INSIDE] === "1") {
+inNamespaces("broadcast and multicast survive the re-creation of a network interface", {}, () => {
   test("inside", async (t) => {
     const closing = new AbortController();
     t.after(() => closing.abort());
@@ -49,16 +48,4 @@ if (process.env[INSIDE] === "1") {
       await bothArrive();
     }
   });
-} else {
-  const isAllowed = spawnSync("unshare", ["--net", "ip", "link"], { stdio: "ignore" }).status === 0;
-  const skip = isAllowed ? false : "missing: the right to make a network namespace (root), and the program ip";
-  test("broadcast and multicast survive the re-creation of a network interface", { skip }, () => {
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const args = ["--net", process.execPath, "--import", "tsx", fileURLToPath(import.meta.url)];
-    const { status, stdout, stderr } = spawnSync("unshare", args, {
-      encoding: "utf8",
-      env: { ...env, [INSIDE]: "1" },
-    });
-    assert.equal(status, 0, `${stdout}${stderr}`);
-  });
-}
+});

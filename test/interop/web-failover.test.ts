@@ -7,9 +7,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { allowed, Cluster, configuration, pairs } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
-import { missing } from "./agent-harness.ts";
+import { Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
 import { clientOn, pollUntil } from "./replicated.ts";
 
 const OUTSIDE = "10.99.1.254";
@@ -82,8 +81,7 @@ const CONSTRAINTS = `<rsc_location id="site-on-n1" rsc="site" node="n1" score="5
 
 /** Sets up the external network: an address on the first link's switch, and a web server for http-check. */
 function outside(t: TestContext, cluster: Cluster): readonly string[] {
-  const [, , , node = ""] = cluster.networks?.enter(1) ?? [];
-  const enter = ["netns", "exec", node.replace(/-n1$/, "-hub")];
+  const enter = cluster.enter("client").slice(1);
   run("ip", ...enter, "ip", "address", "add", `${OUTSIDE}/24`, "dev", "br0");
   run("ip", ...enter, "ip", "address", "add", "2001:db8::fe/64", "dev", "br0", "nodad");
   const server = `require("node:http").createServer((_, answer) => answer.end("here")).listen(8000, "${OUTSIDE}")`;
@@ -92,20 +90,15 @@ function outside(t: TestContext, cluster: Cluster): readonly string[] {
   return enter;
 }
 
-const lacking = () =>
-  networksMissing() ??
-  (missing({
-    nginx: "nginx-light",
-    haproxy: "haproxy",
-    curl: "curl",
-    ping: "iputils-ping",
-    "mkfs.ext4": "e2fsprogs",
-  }) ||
-    (allowed("unshare", "--mount", "mount", "-t", "tmpfs", "tmpfs", "/mnt") ? false : "missing: the right to mount"));
+const skip = requires("namespaces", {
+  nginx: "nginx-light",
+  haproxy: "haproxy",
+  curl: "curl",
+  ping: "iputils-ping",
+  "mkfs.ext4": "e2fsprogs",
+});
 
-test("a web site moves with its disk and address when its node loses the network, or power", {
-  skip: lacking(),
-}, async (t) => {
+test("a web site moves with its disk and address when its node loses the network, or power", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const directory = mkdtempSync(join(tmpdir(), "systole-site-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));

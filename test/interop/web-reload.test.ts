@@ -6,8 +6,9 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-harness.ts";
-import { inPrivateNetwork } from "./private-network.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 
 /** HAProxy expands it, and the agent does not: such a port shows only after the signal. */
 const HIDDEN_PORT = '"$OTHER_PORT"';
@@ -69,9 +70,9 @@ async function running(t: TestContext, name: keyof typeof CONFIGURATIONS) {
   };
 }
 
-const skip = missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", ss: "iproute2" });
+const skip = requires({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", ss: "iproute2" });
 
-inPrivateNetwork("reloads that cannot work", { skip }, () => {
+inNamespaces("reloads that cannot work", { skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
 
   for (const [name, other] of [

@@ -11,7 +11,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
-import { AgentHarness, missing } from "./agent-harness.ts";
+import { requires } from "../lab/requires.ts";
+import { AgentHarness } from "./agent-harness.ts";
 
 /** Sends one request over a new connection. */
 async function fetchPage(port: number): Promise<string> {
@@ -40,7 +41,7 @@ frontend all
 `,
 };
 
-const skip = missing({ nginx: "nginx-light", haproxy: "haproxy" });
+const skip = requires({ nginx: "nginx-light", haproxy: "haproxy" });
 
 describe("web servers under their agents", { skip }, () => {
   let directory = "";

@@ -1,12 +1,10 @@
-// End-to-end test cluster: the built program, one process and directory per node, and the command line. Nodes communicate over two links, on loopback or, where
-// permitted, in network namespaces that the test can partition. Everything is cleaned up when the test ends.
+// A cluster of real nodes: the built program, a machine and a directory for each node, and the command line. Nodes
+// communicate over two links, on loopback or on a network that the test can partition. Most tests import only this
+// file.
 
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { performance } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
 import { change, runsOn } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../runtime/cli/demo/watch.ts";
@@ -15,22 +13,27 @@ import { statusOfReport } from "../../runtime/client/status-of-report.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
-import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
+import { procText } from "../../runtime/os/processes/proc.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { type EventPattern, hasFields } from "../events.ts";
 import { freePort } from "../free-port.ts";
-import { LINKS, makeNetworks, type Networks } from "./network.ts";
+import type { Scope } from "../scope.ts";
+import { attempt, type Command, type CommandResult, outputOf, WAIT_MS } from "./command.ts";
+import { keepLogs } from "./logs.ts";
+import { type ClusterNode, type Environment, Machine, type Machines } from "./machine.ts";
+import { LINKS, Network } from "./network.ts";
+
+export { allowed, type CommandResult, WAIT_MS } from "./command.ts";
+export { configuration, dummy, pairs } from "./configuration.ts";
+export type { ClusterNode } from "./machine.ts";
 
 /** The program under test. SYSTOLE_TEST_PROGRAM selects another build. */
 export const PROGRAM =
   process.env["SYSTOLE_TEST_PROGRAM"] ?? fileURLToPath(new URL("../../dist/systole.mjs", import.meta.url));
 
-/** Generous: only a very busy machine comes near it. */
-export const WAIT_MS = 180_000;
-
 /**
- * Failure detection timeouts. On a starved machine a healthy node may be silent for a second or two. Tests that lose nodes on purpose set `losesNodes` to
- * avoid the long wait.
+ * Failure detection timeouts. On a starved machine a healthy node may be silent for a second or two. Tests that lose
+ * nodes on purpose set `losesNodes` to avoid the long wait.
  */
 const DETECTION_MS = { usual: 6_000, short: 1_200 } as const;
 /** The same in every cluster, so that all form equally quickly. */
@@ -39,88 +42,77 @@ const HEARTBEAT_MS = 160;
 /** Tests share one disk: while another one fills an image or installs a package, a sync can take many seconds. */
 const PERSIST_TIMEOUT_MS = 60_000;
 
-/** Environment variable on every process of a node, as in the demo. It identifies the processes that a power cut kills. */
-const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
+/** Where a command runs. The client is on the hub of the network. */
+export type Place = ClusterNode | "client";
 
-/** One node: its files and, while it runs, its process. */
-export interface ClusterNode {
-  readonly id: number;
-  readonly name: string;
-  readonly directory: string;
-  readonly configPath: string;
-  readonly socketPath: string;
-  readonly logPath: string;
-}
-
-/** Output and exit code of a command. */
-export interface CommandResult {
-  readonly code: number | null;
-  readonly out: string;
-  readonly err: string;
-}
-
-/** Returns the command that starts a node's machine; `command` runs the node itself. */
-export type Machines = (node: ClusterNode, command: readonly string[]) => readonly string[];
-
-const OWN_PROCESSES: Machines = (_, command) => [
-  ...["unshare", "--pid", "--fork", "--kill-child=SIGKILL", "--mount-proc"],
-  ...command,
-];
-
-export interface ClusterOptions {
+export interface ClusterOptions<Kind extends Machine = Machine> {
   readonly nodes?: number;
   /** Prefix of the node names, before the id. Defaults to "n". */
   readonly prefix?: string;
   /** Use the short detection timeout, for tests that kill, freeze or partition nodes. */
   readonly losesNodes?: boolean;
-  /** Give each node a network namespace of its own; see networks.ts. */
+  /** Use the product's default timeouts instead of those for a busy machine. */
+  readonly defaultTimeouts?: boolean;
+  /** Put the machines on a `Network` instead of loopback. */
   readonly networks?: boolean;
-  /**
-   * Give each node a PID namespace, whose processes all die together as in a machine reset. A function supplies the command that starts such a machine with
-   * the node in it.
-   */
-  readonly machines?: boolean | Machines;
+  /** The kind of machine. Defaults to plain processes. */
+  readonly machines?: Machines<Kind>;
+  /** A directory that outlives the cluster, instead of a temporary one. */
+  readonly directory?: string;
   /** Additional keys for every node's configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
 
 /** The files, processes and networks of a test cluster. */
-export class Cluster {
+export class Cluster<Kind extends Machine = Machine> {
   readonly directory: string;
   readonly nodes: readonly ClusterNode[];
   readonly watch: ClusterWatch;
-  readonly networks: Networks | undefined;
-  readonly #children = new Map<string, ChildProcess>();
+  readonly networks: Network | undefined;
+  readonly machines: readonly Kind[];
   /** The incarnation before the last start, if the watch still had its report then. */
   readonly #earlier = new Map<number, number>();
   readonly #config: Readonly<Record<string, unknown>>;
   readonly port: number;
-  readonly #machines: Machines;
 
-  private constructor(directory: string, port: number, options: ClusterOptions) {
+  private constructor(directory: string, port: number, machineOf: Machines<Kind>, options: ClusterOptions) {
     this.directory = directory;
     this.port = port;
-    const { machines = false } = options;
-    this.#machines = machines === true ? OWN_PROCESSES : machines || ((_, command) => command);
     const count = options.nodes ?? 3;
-    this.networks = options.networks === true ? makeNetworks(count) : undefined;
+    this.networks = options.networks === true ? new Network(count) : undefined;
     this.nodes = Array.from({ length: count }, (_, index) => describeNode(directory, options.prefix ?? "n", index + 1));
-    this.#config = { cluster: "field", persistTimeoutMs: PERSIST_TIMEOUT_MS, ...timesOf(options), ...options.config };
+    this.machines = this.nodes.map((node) => machineOf(node, this.networks));
+
+    this.#config = { cluster: "lab", ...timesOf(options), ...options.config };
     createKeyFile(join(directory, "cluster.key"));
     for (const node of this.nodes) this.configure(node);
     this.watch = new ClusterWatch(this.nodes);
   }
 
   /** Creates directories, key, configurations and networks, which are removed when the test ends. Starts no node. */
-  static async create(t: { after(end: () => unknown): void }, options: ClusterOptions = {}): Promise<Cluster> {
-    const cluster = new Cluster(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
-    t.after(() => cluster.#dispose());
+  static create<Kind extends Machine = Machine>(scope: Scope, options?: ClusterOptions<Kind>): Promise<Cluster<Kind>>;
+  static async create(scope: Scope, options: ClusterOptions = {}): Promise<Cluster> {
+    const directory = options.directory ?? mkdtempSync(join(tmpdir(), "systole-lab-"));
+    const machineOf: Machines = options.machines ?? ((node, network) => new Machine(node, network));
+    const cluster = new Cluster(directory, await freePort(), machineOf, options);
+    scope.after(async () => {
+      await cluster.#dispose();
+      if (options.directory === undefined) rmSync(directory, { recursive: true, force: true });
+    });
+
+    await Promise.all(cluster.machines.map((machine) => machine.prepare()));
     return cluster;
+  }
+
+  machine({ name }: ClusterNode): Kind {
+    const machine = this.machines.find(({ node }) => node.name === name);
+    if (machine === undefined) throw new Error(`no node ${name}`);
+    return machine;
   }
 
   /** The node of that name. */
   node(name: string): ClusterNode {
-    const node = this.nodes.find((one) => one.name === name);
+    const node = this.nodes.find((entry) => entry.name === name);
     if (node === undefined) throw new Error(`no node ${name}`);
     return node;
   }
@@ -139,76 +131,72 @@ export class Cluster {
     writeFileSync(node.configPath, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
   }
 
-  /** Starts the node's process with additional `environment` variables. `program` may be another build, also at a restart. */
-  start(node: ClusterNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
-    const last = this.watch.reports().find((one) => one.node.id === node.id);
-    const before = this.#children.get(node.name);
-    const hasEnded = before !== undefined && (before.exitCode ?? before.signalCode) !== null;
-    if (hasEnded && last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
-    const log = openSync(node.logPath, "a", 0o600);
-    const enter = this.networks?.enter(node.id) ?? [];
-    const machine = this.#machines(node, [process.execPath, program, "node", node.configPath]);
-    const [command = "", ...words] = [...enter, ...machine];
-    const child = spawn(command, words, {
-      stdio: ["ignore", log, log],
-      detached: true,
-      env: { ...process.env, [POWER_MARKER]: `${this.directory}/${node.name}`, TMPDIR: this.directory, ...environment },
-    });
-    closeSync(log);
-    this.#children.set(node.name, child);
-    child.on("error", () => {});
+  /** Starts the node with additional environment variables. `program` may be another build, also at a restart. */
+  start(node: ClusterNode, environment: Environment = {}, program = PROGRAM): void {
+    const machine = this.machine(node);
+    const last = this.watch.reports().find((entry) => entry.node.id === node.id);
+    if (!machine.isRunning && last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
+    machine.start([process.execPath, program, "node", node.configPath], { TMPDIR: this.directory, ...environment });
   }
 
-  /** Signals only the node's own process. Its children keep running. */
-  signal(node: ClusterNode, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGTERM" | "SIGINT"): void {
-    this.#children.get(node.name)?.kill(signal);
+  /** Starts all nodes, and waits until they are in one view. */
+  async startAll(program = PROGRAM): Promise<void> {
+    for (const node of this.nodes) this.start(node, {}, program);
+    await this.together(...this.nodes);
   }
 
-  /** Stops all processes of the node, as on a hung machine. */
-  async freeze(node: ClusterNode): Promise<void> {
-    for (const identity of await this.#fed(node)) signalProcess(identity, "SIGSTOP");
+  signal(node: ClusterNode, signal: NodeJS.Signals): void {
+    this.machine(node).signal(signal);
   }
 
-  /** Simulates a power cut: kills the node and everything that it started. */
-  async powerOff(node: ClusterNode): Promise<void> {
-    for (let left = await this.#fed(node); left.length > 0; left = await this.#fed(node)) {
-      for (const identity of left) signalProcess(identity, "SIGKILL");
-    }
+  freeze(node: ClusterNode): Promise<void> {
+    return this.machine(node).freeze();
   }
 
-  /** Resolves with the exit code or signal of the node's process. */
-  async ended(node: ClusterNode, timeoutMs = WAIT_MS): Promise<number | string> {
-    const child = this.#children.get(node.name);
-    if (child === undefined) throw new Error(`${node.name} was not started`);
-    if (child.exitCode === null && child.signalCode === null) {
-      await once(child, "exit", { signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
-        throw new Error(`${node.name} did not end within ${timeoutMs} ms\n${this.log(node)}`);
-      });
-    }
-    return child.exitCode ?? child.signalCode ?? "unknown";
+  powerOff(node: ClusterNode): Promise<void> {
+    return this.machine(node).powerOff();
   }
 
-  /** Runs `systole` as an operator logged in on this node. */
-  async systole(node: ClusterNode | undefined, ...words: readonly string[]): Promise<CommandResult> {
-    const enter = (node && this.networks?.enter(node.id)) ?? [];
-    const [command = "", ...rest] = [...enter, process.execPath, PROGRAM, ...words];
-    const child = spawn(command, rest, {
-      cwd: this.directory,
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...process.env, NO_COLOR: "1", ...(node === undefined ? {} : { SYSTOLE_SOCKET: node.socketPath }) },
-    });
-    let out = "";
-    let err = "";
-    child.stdout.setEncoding("utf8").on("data", (text: string) => {
-      out += text;
-    });
-    child.stderr.setEncoding("utf8").on("data", (text: string) => {
-      err += text;
-    });
-    const timer = setTimeout(() => child.kill("SIGKILL"), WAIT_MS);
-    const [code] = await once(child, "close");
-    clearTimeout(timer);
-    return { code: typeof code === "number" ? code : null, out, err };
+  ended(node: ClusterNode, timeoutMs?: number): Promise<number | string> {
+    return this.machine(node).ended(timeoutMs);
+  }
+
+  log(node: ClusterNode, lines?: number): string {
+    return this.machine(node).log(lines);
+  }
+
+  /** Runs `systole` with this node's network and control socket. */
+  systole(node: ClusterNode | undefined, ...words: Command): Promise<CommandResult> {
+    const prefix = (node && this.networks?.enter(node.id)) ?? [];
+    const env = { ...process.env, NO_COLOR: "1", ...(node && { SYSTOLE_SOCKET: node.socketPath }) };
+    return attempt([...prefix, process.execPath, PROGRAM, ...words], { cwd: this.directory, env });
+  }
+
+  /** The prefix that runs a command there. */
+  enter(place: Place): Command {
+    return place === "client" ? (this.networks?.enter("hub") ?? []) : this.machine(place).enter();
+  }
+
+  /** Runs a shell script there, which can call `systole`. */
+  attempt(place: Place, script: string): Promise<CommandResult> {
+    const programs = join(this.directory, "bin");
+    if (!existsSync(join(programs, "systole")))
+      this.addProgram("systole", `exec "${process.execPath}" "${PROGRAM}" "$@"`);
+
+    const socket = place === "client" ? {} : { SYSTOLE_SOCKET: place.socketPath };
+    const env = { PATH: `${programs}:${process.env["PATH"]}`, HOME: this.directory, NO_COLOR: "1", ...socket };
+    return attempt([...this.enter(place), "bash", "-euo", "pipefail", "-c", script], { env });
+  }
+
+  /** The same, but it must succeed. Resolves with its output. */
+  async sh(place: Place, script: string): Promise<string> {
+    return outputOf(await this.attempt(place, script), script);
+  }
+
+  /** Adds or replaces a program for `attempt` and `sh`. */
+  addProgram(name: string, script: string): void {
+    mkdirSync(join(this.directory, "bin"), { recursive: true });
+    writeFileSync(join(this.directory, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   }
 
   /** The connection to a responsive node. */
@@ -220,7 +208,7 @@ export class Cluster {
 
   /** The node's latest status; undefined while it does not respond. */
   status(node: ClusterNode): ClusterStatus | undefined {
-    const report = this.watch.reports().find((one) => one.node.name === node.name)?.report;
+    const report = this.watch.reports().find((entry) => entry.node.name === node.name)?.report;
     return report === undefined ? undefined : statusOfReport(report);
   }
 
@@ -229,14 +217,14 @@ export class Cluster {
     await change(this.client(node), [{ edit: "replace-configuration", element: parseXml(configuration) }], "test");
   }
 
-  /** Resolves with what `wanted` finds in the nodes' reports. On timeout, fails with the tail of every log. */
+  /** Resolves with what `condition` finds in the nodes' reports. On timeout, fails with the tail of every log. */
   async until<T>(
     what: string,
-    wanted: (reports: readonly NodeReport[]) => T | undefined,
+    condition: (reports: readonly NodeReport[]) => T | undefined,
     timeoutMs = WAIT_MS,
   ): Promise<T> {
-    const found = await this.watch.waitFor(wanted, timeoutMs);
-    if (found === undefined) throw new Error(`not within ${timeoutMs} ms: ${what}\n${this.#lastWords()}`);
+    const found = await this.watch.waitFor(condition, timeoutMs);
+    if (found === undefined) throw new Error(`not within ${timeoutMs} ms: ${what}\n${this.#describeNodes()}`);
     return found;
   }
 
@@ -244,52 +232,46 @@ export class Cluster {
   async event(
     what: string,
     since: number,
-    wanted: EventPattern | ((event: ClusterEvent) => boolean),
+    condition: EventPattern | ((event: ClusterEvent) => boolean),
   ): Promise<ClusterEvent> {
-    const isWanted = typeof wanted === "function" ? wanted : (event: ClusterEvent) => hasFields(event, wanted);
-    return await this.until(what, () => this.watch.events.slice(since).find(isWanted));
+    const matches = typeof condition === "function" ? condition : (event: ClusterEvent) => hasFields(event, condition);
+    return await this.until(what, () => this.watch.events.slice(since).find(matches));
   }
 
   /** Waits until exactly these nodes all report one established primary view. */
   async together(...nodes: readonly ClusterNode[]): Promise<void> {
-    const wanted = nodes.map((node) => node.id).join();
+    const ids = nodes.map((node) => node.id).join();
     await this.until(`one view of ${nodes.map((node) => node.name).join(", ")}`, (reports) => {
       const matching = reports.filter(
         ({ node, report }) =>
-          nodes.some((one) => one.id === node.id) && report.node.incarnation !== this.#earlier.get(node.id),
+          nodes.some((entry) => entry.id === node.id) && report.node.incarnation !== this.#earlier.get(node.id),
       );
       const agreed = matching.filter(
         ({ report: { standing } }) =>
           standing?.established === true &&
           standing.primary &&
-          standing.view.members.map((member) => member.id).join() === wanted,
+          standing.view.members.map((member) => member.id).join() === ids,
       );
       return agreed.length === nodes.length &&
-        new Set(agreed.map((one) => one.report.standing?.view.members.length)).size === 1
+        new Set(agreed.map((entry) => entry.report.standing?.view.members.length)).size === 1
         ? true
         : undefined;
     });
   }
 
   /** Waits until `node` reports the resource on a matching node and the cluster is idle. Resolves with its location. */
-  async runs(node: ClusterNode, resource: string, wanted: (on: string) => boolean = () => true): Promise<string> {
+  async runs(node: ClusterNode, resource: string, condition: (on: string) => boolean = () => true): Promise<string> {
     return await this.until(`${resource} runs, says ${node.name}`, (reports) => {
       const status = this.status(node);
       const on = status === undefined ? undefined : runsOn(status.resources, resource);
       // Only the coordinator knows its plan.
-      const leads = reports.find((one) => one.node.name === status?.coordinator);
+      const leads = reports.find((entry) => entry.node.name === status?.coordinator);
       const isAtWork = (leads?.report.transition ?? status?.transition) !== undefined;
-      return on !== undefined && wanted(on) && !isAtWork ? on : undefined;
+      return on !== undefined && condition(on) && !isAtWork ? on : undefined;
     });
   }
 
-  /** The last lines of a node's log. */
-  log(node: ClusterNode, lines = 15): string {
-    if (!existsSync(node.logPath)) return "(no log)";
-    return readFileSync(node.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
-  }
-
-  #lastWords(): string {
+  #describeNodes(): string {
     return this.nodes
       .map((node) => `--- ${node.name}: ${JSON.stringify(this.status(node))}\n${this.log(node)}`)
       .join("\n");
@@ -300,25 +282,21 @@ export class Cluster {
     return networks.map((network) => ({ address: `${network}${id}`, port: this.port }));
   }
 
-  #fed(node: ClusterNode): ReturnType<typeof findProcesses> {
-    return findProcesses({ marker: `${POWER_MARKER}=${this.directory}/${node.name}` });
-  }
-
   async #dispose(): Promise<void> {
     this.watch.close();
-    const deadline = performance.now() + WAIT_MS;
-    for (const node of this.nodes) {
-      if (performance.now() < deadline) await this.powerOff(node);
-    }
+    for (const machine of this.machines) await machine.dispose();
     this.networks?.remove();
-    rmSync(this.directory, { recursive: true, force: true });
+    const logs = this.nodes.map(({ logPath }) => logPath);
+    keepLogs(this.directory, logs);
   }
 }
 
-/** A test that sets the detection timeout itself gets the product's defaults for the other timeouts. */
-function timesOf({ config, losesNodes = false }: ClusterOptions): Readonly<Record<string, number>> {
-  if (config?.["detectionTimeoutMs"] !== undefined) return {};
+/** A test that sets the detection timeout itself gets the product's heartbeat interval. */
+function timesOf({ config, losesNodes, defaultTimeouts }: ClusterOptions): Readonly<Record<string, number>> {
+  if (defaultTimeouts) return {};
+  if (config?.["detectionTimeoutMs"] !== undefined) return { persistTimeoutMs: PERSIST_TIMEOUT_MS };
   return {
+    persistTimeoutMs: PERSIST_TIMEOUT_MS,
     detectionTimeoutMs: losesNodes ? DETECTION_MS.short : DETECTION_MS.usual,
     heartbeatIntervalMs: HEARTBEAT_MS,
   };
@@ -326,78 +304,21 @@ function timesOf({ config, losesNodes = false }: ClusterOptions): Readonly<Recor
 
 function describeNode(directory: string, prefix: string, id: number): ClusterNode {
   const name = `${prefix}${id}`;
-  const own = join(directory, name);
-  mkdirSync(own, { mode: 0o700 });
+  const home = join(directory, name);
+  mkdirSync(home, { recursive: true, mode: 0o700 });
   return {
     id,
     name,
-    directory: own,
-    configPath: join(own, "node.json"),
-    socketPath: join(own, "control.sock"),
-    logPath: join(own, "log"),
+    directory: home,
+    configPath: join(home, "node.json"),
+    socketPath: join(home, "control.sock"),
+    logPath: join(home, "log"),
   };
-}
-
-/** Contents of a test configuration. Every member has a default. */
-export interface ConfigurationOptions {
-  readonly options?: Readonly<Record<string, string>>;
-  /** Elements for <resources> besides the fence device. */
-  readonly resources?: string;
-  readonly constraints?: string;
-  /** Additional parameters of the fence device. */
-  readonly power?: Readonly<Record<string, string>>;
-  /** The fence device's element, or "" for none. */
-  readonly fencing?: string;
-  /** Permanent attributes of each node. */
-  readonly attributes?: (node: ClusterNode) => Readonly<Record<string, string>>;
-}
-
-/** <nvpair> elements with ids that begin with `owner`. */
-export function pairs(owner: string, values: Readonly<Record<string, string>>): string {
-  return Object.entries(values)
-    .map(([name, value]) => `<nvpair id="${owner}-${name}" name="${name}" value="${value}"/>`)
-    .join("");
-}
-
-/** A sleeping process as a resource, monitored every `interval`. */
-export function dummy(id: string, interval = "1s", inner = ""): string {
-  return `<primitive id="${id}" class="ocf" provider="systole" type="dummy">${inner}<operations><op id="${id}-monitor" name="monitor" interval="${interval}" timeout="10s"/></operations></primitive>`;
-}
-
-/** A <configuration> for this cluster. By default it has a fence device that really kills, and one dummy `app`. */
-export function configuration(cluster: Cluster, wanted: ConfigurationOptions = {}): string {
-  const power = pairs("power", { marker: POWER_MARKER, value: `${cluster.directory}/{node}`, ...wanted.power });
-  const fencing =
-    wanted.fencing ??
-    `<primitive id="power" class="stonith" type="systole:process-power"><instance_attributes id="power-params">${power}</instance_attributes></primitive>`;
-  const options = { "stonith-enabled": "true", "no-quorum-policy": "stop", ...wanted.options };
-  return `<configuration><crm_config><cluster_property_set id="options">${pairs("options", options)}</cluster_property_set></crm_config>
-<nodes>${cluster.nodes.map((node) => nodeElement(node, wanted.attributes?.(node))).join("")}</nodes>
-<resources>${fencing}${wanted.resources ?? dummy("app")}</resources>
-<constraints>${wanted.constraints ?? ""}</constraints></configuration>`;
-}
-
-function nodeElement({ id, name }: ClusterNode, attributes?: Readonly<Record<string, string>>): string {
-  const own = `node-${name}`;
-  const set = attributes && `<instance_attributes id="${own}">${pairs(own, attributes)}</instance_attributes>`;
-  return `<node id="${id}" uname="${name}">${set ?? ""}</node>`;
 }
 
 /** The processes that carry this node's mark and whose command line contains the given text. */
 export async function processesOf(cluster: Cluster, node: ClusterNode, words: string): Promise<number[]> {
-  const found = await findProcesses({ marker: `${POWER_MARKER}=${cluster.directory}/${node.name}` });
-  return found.map(({ pid }) => pid).filter((pid) => commandLine(pid).includes(words));
-}
-
-function commandLine(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-  } catch {
-    return "";
-  }
-}
-
-/** Tries a command once, to find out whether this machine permits it. */
-export function allowed(program: string, ...words: readonly string[]): boolean {
-  return spawnSync(program, words, { stdio: "ignore" }).status === 0;
+  const processes = await cluster.machine(node).processes();
+  const commandLine = (pid: number) => procText(`${pid}/cmdline`)?.replaceAll("\0", " ") ?? "";
+  return processes.map(({ pid }) => pid).filter((pid) => commandLine(pid).includes(words));
 }

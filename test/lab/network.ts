@@ -1,36 +1,12 @@
-// Private test networks: a namespace with a bridge per link, and a namespace per node, joined by veth pairs. A link can be disconnected, or lose some or all
-// packets in one direction. Nothing outside these namespaces is touched. Needs root.
+// A private network: a namespace for each machine, and a hub namespace with a bridge for each link. A link can be
+// disconnected, or lose packets in one direction. Nothing outside these namespaces is touched. Needs "namespaces".
 
 import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { type Command, runSync } from "./command.ts";
 
-/** Each link is a separate subnet; a node's address ends in its id. */
+/** The cluster's links. Each is a separate subnet; a node's address ends in its id. */
 export const LINKS = ["10.99.1.", "10.99.2."] as const;
-
-let created = 0;
-
-/** The reason why networks cannot be created here, or undefined. */
-export function networksMissing(): string | undefined {
-  const name = `systole-try-${process.pid}`;
-  if (spawnSync("ip", ["netns", "add", name], { stdio: "ignore" }).status !== 0)
-    return "network namespaces cannot be made here: needs root, iproute2 and CAP_SYS_ADMIN";
-  const bridge = spawnSync("ip", ["-n", name, "link", "add", "name", "b0", "type", "bridge"], { stdio: "ignore" });
-  spawnSync("ip", ["netns", "del", name], { stdio: "ignore" });
-  return bridge.status === 0 ? undefined : "bridges cannot be made here";
-}
-
-/** The networks of one cluster. */
-export interface Networks {
-  /** Command prefix that runs a program in a node's namespace. */
-  enter(id: number): readonly string[];
-  /** Disconnects a node from a link's switch, or reconnects it. */
-  cable(id: number, link: number, plugged: boolean): void;
-  /** Drops all of a node's outgoing (`mute`) or incoming (`deaf`) packets on a link. */
-  lose(id: number, link: number, how: "mute" | "deaf" | "nothing"): void;
-  /** Sets the loss rates of a node's incoming packets, until the next call. Needs nftables. */
-  sieve(id: number, losses: readonly Loss[]): void;
-  /** Removes all namespaces. */
-  remove(): void;
-}
 
 /** Loss rate of the packets that `from` sends on a link. */
 export interface Loss {
@@ -39,68 +15,109 @@ export interface Loss {
   readonly percent: number;
 }
 
-/** Creates the networks for nodes 1 to `count`. */
-export function makeNetworks(count: number): Networks {
-  created += 1;
-  const prefix = `systole-${process.pid}-${created}`;
-  const hub = `${prefix}-hub`;
-  const spaces = [hub, ...Array.from({ length: count }, (_, index) => `${prefix}-n${index + 1}`)];
-  const remove = (): void => {
-    for (const space of spaces) spawnSync("ip", ["netns", "del", space], { stdio: "ignore" });
-  };
-  try {
-    for (const space of spaces) ip("netns", "add", space);
-    for (const [link, network] of LINKS.entries()) {
-      ip("-n", hub, "link", "add", "name", `br${link}`, "type", "bridge");
-      ip("-n", hub, "link", "set", "dev", `br${link}`, "up");
-      for (let id = 1; id <= count; id += 1) layCable(hub, `${prefix}-n${id}`, id, link, `${network}${id}/24`);
+/** A machine's id, or the hub, where clients run. */
+type Place = number | "hub";
+
+export class Network {
+  /** Random, because tests in separate PID namespaces have the same process ids. */
+  readonly #name = `systole-${randomBytes(4).toString("hex")}`;
+  readonly #places: readonly Place[];
+  #hasServiceBridge = false;
+
+  /** Connects machines 1 to `count`, whose devices are link0 and link1. */
+  constructor(count: number) {
+    const ids = Array.from({ length: count }, (_, index) => index + 1);
+    this.#places = ["hub", ...ids];
+    try {
+      runSync(["ip", "-batch", "-"], { input: this.#forEachNamespace("add") });
+      this.#ip(
+        "hub",
+        LINKS.flatMap((_, link) => this.#bridgeCommands(link, ids)),
+      );
+      for (const id of ids) this.#ip(id, ["link set lo up", ...linkCommands(id)]);
+    } catch (error) {
+      this.remove();
+      throw error;
     }
-  } catch (error) {
-    remove();
-    throw error;
   }
-  return {
-    enter: (id) => ["ip", "netns", "exec", `${prefix}-n${id}`],
-    cable: (id, link, plugged) => ip("-n", hub, "link", "set", "dev", `p${id}-${link}`, plugged ? "up" : "down"),
-    lose: (id, link, how) => {
-      // A qdisc that drops everything, at the sending end of the affected direction.
-      swallow(`${prefix}-n${id}`, `link${link}`, how === "mute");
-      swallow(hub, `p${id}-${link}`, how === "deaf");
-    },
-    sieve: (id, losses) => run("ip", ["netns", "exec", `${prefix}-n${id}`, "nft", "-f", "-"], sieveRules(losses)),
-    remove,
-  };
+
+  /** The prefix that runs a command there. */
+  enter(place: Place): Command {
+    return ["ip", "netns", "exec", this.#namespace(place)];
+  }
+
+  /** Gives a machine an eth0 for its services: 192.0.2.ID/24 and 2001:db8::ID/64. The hub is host 254. */
+  addServiceLink(id: number): void {
+    const bridge = ["link add name lan address 02:00:00:00:00:fe type bridge", ...serviceCommands("lan", 254)];
+    this.#ip("hub", [...(this.#hasServiceBridge ? [] : bridge), ...this.#cableCommands("lan", `lan${id}`, id, "eth0")]);
+    this.#hasServiceBridge = true;
+    this.#ip(id, serviceCommands("eth0", id));
+  }
+
+  /** Disconnects a machine from a link's bridge, or reconnects it. */
+  cable(id: number, link: number | "service", isPlugged: boolean): void {
+    const port = link === "service" ? `lan${id}` : `p${id}-${link}`;
+    this.#ip("hub", [`link set dev ${port} ${isPlugged ? "up" : "down"}`]);
+  }
+
+  /** Drops all of a machine's outgoing (`mute`) or incoming (`deaf`) packets on a link. */
+  lose(id: number, link: number, how: "mute" | "deaf" | "nothing"): void {
+    this.#dropOutput(id, `link${link}`, how === "mute");
+    this.#dropOutput("hub", `p${id}-${link}`, how === "deaf");
+  }
+
+  /** Sets the loss rates of a machine's incoming packets, until the next call. Needs nftables. */
+  sieve(id: number, losses: readonly Loss[]): void {
+    const rules = losses.map(({ from, link, percent }) => {
+      const sample = percent < 100 ? `numgen random mod 100 < ${percent}` : "";
+      return `ip saddr ${LINKS[link]}${from} ${sample} drop`;
+    });
+    const chain = `chain input { type filter hook input priority 0;\n${rules.join("\n")}\n}`;
+    const input = `table ip sieve\ndelete table ip sieve\ntable ip sieve { ${chain}\n}\n`;
+    runSync([...this.enter(id), "nft", "-f", "-"], { input });
+  }
+
+  remove(): void {
+    spawnSync("ip", ["-force", "-batch", "-"], { input: this.#forEachNamespace("del") });
+  }
+
+  #namespace(place: Place): string {
+    return `${this.#name}-${place}`;
+  }
+
+  #forEachNamespace(verb: "add" | "del"): string {
+    return this.#places.map((place) => `netns ${verb} ${this.#namespace(place)}`).join("\n");
+  }
+
+  #bridgeCommands(link: number, ids: readonly number[]): string[] {
+    const cables = ids.flatMap((id) => this.#cableCommands(`br${link}`, `p${id}-${link}`, id, `link${link}`));
+    return [`link add name br${link} up type bridge`, ...cables];
+  }
+
+  #cableCommands(bridge: string, port: string, id: number, device: string): string[] {
+    const peer = `peer name ${device} netns ${this.#namespace(id)}`;
+    return [`link add name ${port} type veth ${peer}`, `link set dev ${port} master ${bridge} up`];
+  }
+
+  #dropOutput(place: Place, device: string, isDropped: boolean): void {
+    const qdisc = ["-n", this.#namespace(place), "qdisc"];
+    if (isDropped) runSync(["tc", ...qdisc, "replace", "dev", device, "root", "blackhole"]);
+    else spawnSync("tc", [...qdisc, "del", "dev", device, "root"]);
+  }
+
+  #ip(place: Place, commands: readonly string[]): void {
+    runSync(["ip", "-n", this.#namespace(place), "-batch", "-"], { input: commands.join("\n") });
+  }
 }
 
-/** nft rules that replace the previous ones. */
-function sieveRules(losses: readonly Loss[]): string {
-  const rules = losses.map(({ from, link, percent }) => {
-    const some = percent < 100 ? `numgen random mod 100 < ${percent}` : "";
-    return `ip saddr ${LINKS[link]}${from} ${some} drop`;
-  });
-  const hook = "type filter hook input priority 0;";
-  return `table ip sieve\ndelete table ip sieve\ntable ip sieve { chain input { ${hook}\n${rules.join("\n")}\n}\n}\n`;
+function linkCommands(id: number): string[] {
+  return LINKS.flatMap((subnet, link) => [`address add ${subnet}${id}/24 dev link${link}`, `link set link${link} up`]);
 }
 
-function layCable(hub: string, space: string, id: number, link: number, address: string): void {
-  const port = `p${id}-${link}`;
-  ip("-n", hub, "link", "add", "name", port, "type", "veth", "peer", "name", `link${link}`, "netns", space);
-  ip("-n", hub, "link", "set", "dev", port, "master", `br${link}`, "up");
-  ip("-n", space, "address", "add", address, "dev", `link${link}`);
-  ip("-n", space, "link", "set", "dev", `link${link}`, "up");
-  ip("-n", space, "link", "set", "dev", "lo", "up");
-}
-
-function swallow(space: string, device: string, everything: boolean): void {
-  if (everything) run("tc", ["-n", space, "qdisc", "replace", "dev", device, "root", "blackhole"]);
-  else spawnSync("tc", ["-n", space, "qdisc", "del", "dev", device, "root"], { stdio: "ignore" });
-}
-
-function ip(...args: readonly string[]): void {
-  run("ip", args);
-}
-
-function run(program: string, args: readonly string[], input = ""): void {
-  const { status, stderr } = spawnSync(program, args, { encoding: "utf8", input });
-  if (status !== 0) throw new Error(`${program} ${args.join(" ")}: ${stderr}`);
+function serviceCommands(device: string, host: number): string[] {
+  return [
+    `address add 192.0.2.${host}/24 dev ${device}`,
+    `address add 2001:db8::${host}/64 dev ${device} nodad`,
+    `link set ${device} up`,
+  ];
 }

@@ -26,7 +26,7 @@ function as(groups: readonly number[], node: ClusterNode, ...words: readonly str
 
 async function begin(
   t: TestContext,
-): Promise<{ readonly field: Cluster; readonly node: ClusterNode; readonly audit: string }> {
+): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode; readonly audit: string }> {
   const cluster = await Cluster.create(t, { nodes: 1 });
   const [node] = cluster.nodes;
   assert.ok(node);
@@ -40,7 +40,7 @@ async function begin(
     <instance_attributes id="power-i">${pairs("power", { offUrl: "http://127.0.0.1:9/off", password: PASSWORD })}</instance_attributes></primitive>`;
   const resources = `<configuration><crm_config/><nodes/><resources>${fencing}</resources><constraints/></configuration>`;
   await cluster.give(node, resources);
-  return { field: cluster, node, audit };
+  return { cluster, node, audit };
 }
 
 interface AuditLine {
@@ -60,7 +60,7 @@ function linesOf(audit: string): AuditLine[] {
 }
 
 test("system groups grant read-only or write access", { skip }, async (t) => {
-  const { field: cluster, node, audit } = await begin(t);
+  const { cluster, node, audit } = await begin(t);
   assert.equal(statSync(node.socketPath).mode & 0o007, 0, "others cannot connect");
 
   const stranger = as([], node, "status");
@@ -100,7 +100,7 @@ test("system groups grant read-only or write access", { skip }, async (t) => {
 });
 
 test("a configuration without its secrets is not applied", { skip }, async (t) => {
-  const { field: cluster, node } = await begin(t);
+  const { cluster, node } = await begin(t);
   const file = join(node.directory, "cib.xml");
   const seen = as([LOOK], node, "cib", "query").out;
   writeFileSync(file, seen);
@@ -110,7 +110,7 @@ test("a configuration without its secrets is not applied", { skip }, async (t) =
 });
 
 test("SIGHUP reopens a renamed audit log", { skip }, async (t) => {
-  const { field: cluster, node, audit } = await begin(t);
+  const { cluster, node, audit } = await begin(t);
   renameSync(audit, `${audit}.1`);
   const { pid } = cluster.client(node).hello;
   process.kill(pid, "SIGHUP");

@@ -113,7 +113,7 @@ async function begin(t: TestContext, nodes: number) {
   chmodSync(program, 0o755);
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
-  return { field: cluster, program, heard: join(cluster.directory, "heard", "log") };
+  return { cluster, program, heard: join(cluster.directory, "heard", "log") };
 }
 
 function withAlerts(cluster: Cluster, alerts: string): string {
@@ -126,7 +126,7 @@ function withAlerts(cluster: Cluster, alerts: string): string {
 test("three nodes send alerts for a start, a failure, an attribute, a fence and membership, despite failing recipients", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field: cluster, program, heard } = await begin(t, 3);
+  const { cluster, program, heard } = await begin(t, 3);
   const [one] = cluster.nodes;
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}`;
@@ -240,7 +240,7 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
 test("a stopping node reports its stopped resources before it leaves, and the others report its departure", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field: cluster } = await begin(t, 2);
+  const { cluster } = await begin(t, 2);
   const [one] = cluster.nodes;
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}/ops`;
@@ -293,7 +293,7 @@ export default defineAlertSink({
 test("a locked sink is fetched by the other node, updated without a gap, and kept while in use", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field: cluster } = await begin(t, 2);
+  const { cluster } = await begin(t, 2);
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
   writeFileSync(join(cluster.directory, "own.ts"), own("first"));
@@ -328,7 +328,7 @@ test("a locked sink is fetched by the other node, updated without a gap, and kep
 test("with --failures-only, a failover sends the lost node and its fence, and nothing else", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field: cluster } = await begin(t, 3);
+  const { cluster } = await begin(t, 3);
   const [one] = cluster.nodes;
   assert.ok(one);
   const to = (path: string) => ["webhook", "--to", `http://127.0.0.1:${receiver.port}${path}`, "--param", `key=${KEY}`];

@@ -8,7 +8,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
-import { LINKS, networksMissing } from "../lab/network.ts";
+import { LINKS } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
 /** The nodes communicate on the first link, and reach the arbiter on the second. */
 const NODES_LINK = 0;
@@ -37,7 +38,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]) {
   const directory = join(cluster.directory, "arbiter");
   await startArbiter(t, cluster, directory);
   const token = readFileSync(join(directory, "token"), "utf8").trim();
-  const url = `http://${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}/registers/field`;
+  const url = `http://${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}/registers/lab`;
   const pair = cluster.nodes.slice(0, 2);
   const nodes = pair.map(({ id, name }) => {
     return { id, name, links: [{ address: `${LINKS[NODES_LINK]}${id}`, port: cluster.port }] };
@@ -49,15 +50,15 @@ async function begin(t: Parameters<typeof Cluster.create>[0]) {
   const [one, two] = pair;
   assert.ok(one && two);
   await cluster.together(one, two);
-  return { field: cluster, one, two, directory };
+  return { cluster, one, two, directory };
 }
 
 const quorumOf = (cluster: Cluster, node: ClusterNode) => cluster.status(node)?.quorum;
 
 test("one partition continues with the arbiter's vote, and the other never does without its changes", {
-  skip: networksMissing() ?? false,
+  skip: requires("namespaces"),
 }, async (t) => {
-  const { field: cluster, one, two, directory } = await begin(t);
+  const { cluster, one, two, directory } = await begin(t);
   const { networks } = cluster;
   assert.ok(networks);
   await cluster.until("the arbiter has a vote", () => {
@@ -94,7 +95,7 @@ test("one partition continues with the arbiter's vote, and the other never does 
   assert.match(alone.out, cause);
   assert.match(alone.out, /Bring one of these nodes back/);
   assert.equal(quorumOf(cluster, loser)?.quorate, false);
-  const register = JSON.parse(JSON.parse(readFileSync(join(directory, "field.register"), "utf8")).text);
+  const register = JSON.parse(JSON.parse(readFileSync(join(directory, "lab.register"), "utf8")).text);
   assert.deepEqual(register.members, [winner.id]);
 
   cluster.start(winner);
@@ -103,9 +104,9 @@ test("one partition continues with the arbiter's vote, and the other never does 
 });
 
 test("a refused node continues once the operator accepts the loss of the other node's changes", {
-  skip: networksMissing() ?? false,
+  skip: requires("namespaces"),
 }, async (t) => {
-  const { field: cluster, one, two } = await begin(t);
+  const { cluster, one, two } = await begin(t);
   await cluster.until("the arbiter has a vote", () => quorumOf(cluster, two)?.arbiter?.votes || undefined);
   await cluster.powerOff(two);
   await cluster.together(one);

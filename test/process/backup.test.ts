@@ -19,7 +19,7 @@ test("a cluster restored from a backup has the configuration and its history on 
   const file = join(cluster.directory, "cluster.backup");
   const written = await cluster.systole(three, "backup", file);
   assert.equal(written.code, 0, written.err);
-  assert.match(written.out, /of cluster field and \d changes of its history/);
+  assert.match(written.out, /of cluster lab and \d changes of its history/);
   assert.equal(statSync(file).mode & 0o777, 0o600);
   const { changes } = await cluster.client(one).call("cib-history", { limit: 10 });
 

@@ -6,12 +6,13 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { element } from "../../runtime/kernel/cib/element.ts";
-import { capsuleMissing } from "../soak/chaos/capsule.ts";
+import { requires } from "../lab/requires.ts";
 import { Ledger } from "../soak/chaos/changes.ts";
 import { FAULT_KINDS, planRound } from "../soak/chaos/plan.ts";
+import { CHAOS } from "../soak/chaos/rig.ts";
 
 const SOAK = fileURLToPath(new URL("../soak/main.ts", import.meta.url));
-const skip = capsuleMissing() ?? false;
+const skip = requires(...CHAOS);
 
 function chaos(...words: readonly string[]): Promise<{ readonly code: unknown; readonly said: string }> {
   return new Promise((resolve) => {

@@ -48,11 +48,11 @@ async function compileAndRun(directory: string, source: string, socket: string):
 }
 
 test("a program manages resources through the library alone", async (t) => {
-  const field = await Cluster.create(t);
-  const [one] = field.nodes;
+  const lab = await Cluster.create(t);
+  const [one] = lab.nodes;
   assert.ok(one);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
+  for (const node of lab.nodes) lab.start(node);
+  await lab.together(...lab.nodes);
   const cluster = await connect({ socket: one.socketPath, who: "robot" });
   t.after(() => cluster.close());
   const resourceIds = async () => (await cluster.status()).resources.map(({ id }) => id);
@@ -82,8 +82,8 @@ test("a program manages resources through the library alone", async (t) => {
   });
 
   await t.test("a failing agent makes settled throw, with its reason", async () => {
-    writeFileSync(join(field.directory, "broken.ts"), BROKEN);
-    assert.equal((await field.systole(one, "plugin", "add", "./broken.ts", "--yes")).code, 0);
+    writeFileSync(join(lab.directory, "broken.ts"), BROKEN);
+    assert.equal((await lab.systole(one, "plugin", "add", "./broken.ts", "--yes")).code, 0);
     const applied = await (await cluster.resources.create({ id: "db", agent: "broken" })).apply();
     const progress: Progress[] = [];
     await assert.rejects(

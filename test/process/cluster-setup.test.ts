@@ -1,17 +1,18 @@
 // Tests cluster setup from empty machines: one command on each of three machines, and one for the service.
 
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { promisify } from "node:util";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import { eventually } from "../eventually.ts";
 import { type CommandResult, PROGRAM } from "../lab/cluster.ts";
-import { LINKS, makeNetworks, networksMissing } from "../lab/network.ts";
+import { attempt } from "../lab/command.ts";
+import { LINKS, Network } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
 const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';
@@ -19,7 +20,7 @@ const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" typ
 /** Machines that share only a file system. */
 function machines(t: TestContext, count: number) {
   const directory = mkdtempSync(join(tmpdir(), "systole-setup-"));
-  const networks = makeNetworks(count);
+  const networks = new Network(count);
   const fed = () => findProcesses({ marker: `${MARKER}=${directory}` });
   t.after(async () => {
     for (let left = await fed(); left.length > 0; left = await fed())
@@ -39,13 +40,7 @@ function machines(t: TestContext, count: number) {
   };
   const run = async (id: number, ...args: readonly string[]): Promise<CommandResult> => {
     const { command, rest, env } = invocation(id, args);
-    try {
-      const { stdout, stderr } = await promisify(execFile)(command, rest, { env, timeout: 180_000 });
-      return { code: 0, out: stdout, err: stderr };
-    } catch (error) {
-      assert.ok(error instanceof Error && "stdout" in error && "stderr" in error && "code" in error);
-      return { code: Number(error.code), out: String(error.stdout), err: String(error.stderr) };
-    }
+    return await attempt([command, ...rest], { env });
   };
   const does = async (id: number, ...args: readonly string[]): Promise<string> => {
     const { code, out, err } = await run(id, ...args);
@@ -57,7 +52,7 @@ function machines(t: TestContext, count: number) {
   return { run, does, background, addresses, place, folder };
 }
 
-const skip = networksMissing() ?? false;
+const skip = requires("namespaces");
 
 test("from empty directories to a running service", { skip }, async (t) => {
   const { run, does, addresses, place, folder: directory } = machines(t, 3);

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { allowed, Cluster } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { Cluster } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = networksMissing() ?? (allowed("ping", "-V") ? false : "missing: ping (Debian: iputils-ping)");
+const skip = requires("namespaces", { ping: "iputils-ping" });
 
 interface Found {
   readonly ok: boolean;

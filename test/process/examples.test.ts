@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allPages } from "../docs/pages.ts";
 import { Cluster, configuration, dummy } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
 /** Examples that would not terminate, or would write outside the test's directory. `demo`, `web` and `cluster` have their own tests. */
 const NOT_HERE = /--watch|^systole (demo|web)|^systole new |^systole cluster (init|join|stop)|\/etc\//;
@@ -17,7 +17,7 @@ const USAGE = 64;
 /** Generated from the help; test/docs/ checks that they match. */
 const page = allPages().find(({ path }) => path === "docs/commands.md");
 
-test("every example in the help is a valid command line", { skip: networksMissing() ?? false }, async (t) => {
+test("every example in the help is a valid command line", { skip: requires("namespaces") }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1, networks: true });
   const [node] = cluster.nodes;
   assert.ok(node);

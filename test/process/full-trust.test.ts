@@ -56,7 +56,7 @@ async function withNative(t: Parameters<typeof Cluster.create>[0]) {
     join(directory, "lib/greeting.ts"),
     'export const greeting: string = require("fs").readFileSync(new URL("greeting.txt", import.meta.url), "utf8");',
   );
-  return { field: cluster, node, folder: directory, marks };
+  return { cluster, node, folder: directory, marks };
 }
 
 function errorOf({ out }: CommandResult): { readonly code: string; readonly message: string } {
@@ -64,7 +64,7 @@ function errorOf({ out }: CommandResult): { readonly code: string; readonly mess
 }
 
 test("without the grant in the node's file, no code of a plugin that asks for full trust runs", async (t) => {
-  const { field: cluster, node, folder: directory, marks } = await withNative(t);
+  const { cluster, node, folder: directory, marks } = await withNative(t);
   cluster.configure(node, { plugins: [directory] });
   cluster.start(node);
   await cluster.together(node);
@@ -93,7 +93,7 @@ test("without the grant in the node's file, no code of a plugin that asks for fu
 });
 
 test("with the grant it has Node.js, its addon and ctx, is listed, and its crash affects only its own process", async (t) => {
-  const { field: cluster, node, folder: directory, marks } = await withNative(t);
+  const { cluster, node, folder: directory, marks } = await withNative(t);
   cluster.configure(node, { plugins: [`${directory}/`], trustedPlugins: [directory] });
   cluster.start(node);
   await cluster.together(node);
@@ -131,7 +131,7 @@ test("with the grant it has Node.js, its addon and ctx, is listed, and its crash
 });
 
 test("agent run and dev load it with --full-trust, and dev only where the node's file grants it", async (t) => {
-  const { field: cluster, node, folder: directory, marks } = await withNative(t);
+  const { cluster, node, folder: directory, marks } = await withNative(t);
   const state = ["--state", join(cluster.directory, "lone")];
   const lone = await cluster.systole(undefined, "agent", "run", "start", directory, "--full-trust", ...state);
   assert.equal(lone.code, 0, lone.out + lone.err);
@@ -154,7 +154,7 @@ test("agent run and dev load it with --full-trust, and dev only where the node's
 });
 
 test("a grant gives nothing to a plugin that does not ask for it", async (t) => {
-  const { field: cluster, node, folder: directory, marks } = await withNative(t);
+  const { cluster, node, folder: directory, marks } = await withNative(t);
   writeFileSync(join(directory, "package.json"), JSON.stringify({ name: "native" }));
   cluster.configure(node, { trustedPlugins: [directory] });
   assert.notEqual((await cluster.systole(node, "node", "--check", node.configPath)).code, 0);

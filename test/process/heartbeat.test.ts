@@ -4,9 +4,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, configuration } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = networksMissing() ?? false;
+const skip = requires("namespaces");
 
 test("nodes on the heartbeat backend alone run a service, and fail over", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });

@@ -1,7 +1,7 @@
 // Tests real nodes on degraded networks: a link without its address, and a path that silently drops large packets.
 
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,11 +9,11 @@ import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
-import { LINKS, networksMissing } from "../lab/network.ts";
+import { LINKS } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 
-const noNft = spawnSync("nft", ["--version"]).error !== undefined && "missing: the program nft (Debian: nftables)";
-const skip = networksMissing() ?? noNft;
+const skip = requires("namespaces", { nft: "nftables" });
 
 function runOn(cluster: Cluster, node: ClusterNode, command: string, input = ""): void {
   const [program = "", ...enter] = cluster.networks?.enter(node.id) ?? [];

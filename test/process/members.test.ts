@@ -19,7 +19,7 @@ function assertUndisturbed(cluster: Cluster, since: number): void {
 }
 
 test("a node is added and another removed while a service keeps running", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  const { cluster, one, two, three, four } = await threeOfFour(t);
   const since = cluster.watch.events.length;
   const links: { links: { address: string }[] }[] = JSON.parse(readFileSync(four.configPath, "utf8")).nodes;
   const addresses = links[3]?.links.flatMap(({ address }) => ["--address", address]) ?? [];
@@ -54,7 +54,7 @@ test("a node is added and another removed while a service keeps running", async 
 });
 
 test("a node that was down during an addition gets the new list when it rejoins", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  const { cluster, one, two, three, four } = await threeOfFour(t);
   cluster.signal(three, "SIGTERM");
   assert.equal(await cluster.ended(three), 0, cluster.log(three));
   await cluster.together(one, two);
@@ -78,7 +78,7 @@ test("a node that was down during an addition gets the new list when it rejoins"
 });
 
 test("a node that rejoins before the new node starts gets the new list, too", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  const { cluster, one, two, three, four } = await threeOfFour(t);
   cluster.signal(three, "SIGTERM");
   assert.equal(await cluster.ended(three), 0, cluster.log(three));
   await cluster.together(one, two);
@@ -91,7 +91,7 @@ test("a node that rejoins before the new node starts gets the new list, too", as
 });
 
 test("the key is rotated while a service keeps running, also in a key file supplied by the administrator", async (t) => {
-  const { field: cluster, one, two, three } = await threeOfFour(t);
+  const { cluster, one, two, three } = await threeOfFour(t);
   const since = cluster.watch.events.length;
   const fingerprints = () =>
     new Set([one, two, three].map((node) => keyFingerprint(readKeyFile(join(node.directory, "own.key")))));
@@ -121,7 +121,7 @@ test("the key is rotated while a service keeps running, also in a key file suppl
 });
 
 test("two nodes are added concurrently from two nodes, and a node whose services still run is not removed", async (t) => {
-  const { field: cluster, one, two, three } = await threeOfFour(t);
+  const { cluster, one, two, three } = await threeOfFour(t);
   const add = (by: ClusterNode, id: number) =>
     mustRun(cluster, by, "member", "add", `n${id}`, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`);
   await Promise.all([add(one, 4), add(two, 5), add(three, 6)]);

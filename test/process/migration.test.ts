@@ -81,12 +81,12 @@ interface Count {
 
 /** A virtual machine in a three-node cluster. */
 class Lab {
-  readonly field: Cluster;
+  readonly cluster: Cluster;
   readonly #directory: string;
   readonly #provider: string;
 
   private constructor(cluster: Cluster, provider: string) {
-    this.field = cluster;
+    this.cluster = cluster;
     this.#directory = join(cluster.directory, "machine");
     this.#provider = provider;
     mkdirSync(this.#directory);
@@ -99,8 +99,8 @@ class Lab {
   static async begin(t: TestContext, provider: string, losesNodes = false): Promise<Lab> {
     const config = provider === "systole" ? { plugins: ["../machine.ts"] } : { agentFolders: ["../ocf"] };
     const lab = new Lab(await Cluster.create(t, { losesNodes, config }), provider);
-    for (const node of lab.field.nodes) lab.field.start(node);
-    await lab.field.together(...lab.field.nodes);
+    for (const node of lab.cluster.nodes) lab.cluster.start(node);
+    await lab.cluster.together(...lab.cluster.nodes);
     await lab.prefer("n1");
     await lab.runsOn("n1");
     return lab;
@@ -115,16 +115,16 @@ class Lab {
     const meta = `<meta_attributes id="vm-m">${pairs("vm-m", { "allow-migrate": "true" })}</meta_attributes>`;
     const resources = `<primitive id="vm" class="ocf" provider="${this.#provider}" type="machine">${meta}${parameters}<operations>${operations}</operations></primitive>`;
     const constraints = `<rsc_location id="where" rsc="vm" node="${name}" score="50"/>`;
-    await this.field.give(this.#witness, configuration(this.field, { resources, constraints }));
+    await this.cluster.give(this.#witness, configuration(this.cluster, { resources, constraints }));
   }
 
   get #witness(): ClusterNode {
-    return this.field.node("n3");
+    return this.cluster.node("n3");
   }
 
   /** Waits until the machine counts on that node and the cluster is idle. */
   async runsOn(name: string): Promise<void> {
-    await this.field.runs(this.#witness, "vm", (on) => on === name);
+    await this.cluster.runs(this.#witness, "vm", (on) => on === name);
     await eventually(() => this.counted().at(-1)?.node === name, `it counts on ${name}`);
   }
 
@@ -166,10 +166,10 @@ for (const provider of ["systole", "own"]) {
   const kind = provider === "systole" ? "plugin" : "script";
   test(`a machine moves live (${kind}); when it cannot, it is started anew, and never runs twice`, async (t) => {
     const lab = await Lab.begin(t, provider);
-    const begin = lab.field.watch.events.length;
+    const begin = lab.cluster.watch.events.length;
     await lab.prefer("n2");
     // An earlier change would abort the migration with a restart.
-    await lab.field.event(
+    await lab.cluster.event(
       "the source's stop",
       begin,
       ({ code, resource }) => code === "stop-done" && resource === "vm",
@@ -179,17 +179,17 @@ for (const provider of ["systole", "own"]) {
 
     for (const how of ["refuse-to", "refuse-from", "hang-to", "hang-from"]) {
       const [target, parts] = [lab.story().endsWith("n2") ? "n1" : "n2", lab.story()];
-      const since = lab.field.watch.events.length;
+      const since = lab.cluster.watch.events.length;
       lab.misbehave(how, true);
       await lab.prefer(target);
-      const failed = await lab.field.event(
+      const failed = await lab.cluster.event(
         `${how} fails`,
         since,
         ({ code, resource }) => resource === "vm" && /failed/.test(code),
       );
       assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /timed out/);
       lab.misbehave(how, false);
-      await lab.field.runs(lab.field.node("n3"), "vm");
+      await lab.cluster.runs(lab.cluster.node("n3"), "vm");
       await lab.runsOn(target);
       assert.equal(lab.story(), `${parts}, ${target}`, how);
     }
@@ -198,7 +198,7 @@ for (const provider of ["systole", "own"]) {
 
 test("a node that dies during a migration is fenced before the machine is restarted", async (t) => {
   const lab = await Lab.begin(t, "systole", true);
-  const { field: cluster } = lab;
+  const { cluster } = lab;
   // First the source node, then the target.
   for (const [how, target, victim] of [
     ["hang-to", "n2", "n1"],

@@ -44,7 +44,7 @@ async function begin(
   t: Parameters<typeof Cluster.create>[0],
   wanted: (cluster: Cluster) => string,
   config: Readonly<Record<string, unknown>> = {},
-): Promise<{ field: Cluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
+): Promise<{ cluster: Cluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
   const cluster = await Cluster.create(t, { losesNodes: true, config });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
@@ -54,7 +54,7 @@ async function begin(
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(one, two, three);
   await cluster.give(one, wanted(cluster));
-  return { field: cluster, one, two, three };
+  return { cluster, one, two, three };
 }
 
 /** Runs a command that must succeed, and returns its output. */
@@ -82,12 +82,9 @@ async function processOf(cluster: Cluster, node: ClusterNode): Promise<number> {
 test("an operator's day: stop, standby, maintenance, moves, a dying service, cleanup", async (t) => {
   const prefer = `<rsc_location id="prefer" rsc="app" node="n2" score="50"/>`;
   const meta = `<meta_attributes id="app-meta">${pairs("app-meta", { "migration-threshold": "2" })}</meta_attributes>`;
-  const {
-    field: cluster,
-    one,
-    two,
-    three,
-  } = await begin(t, (of) => configuration(of, { constraints: prefer, resources: dummy("app", "300ms", meta) }));
+  const { cluster, one, two, three } = await begin(t, (of) =>
+    configuration(of, { constraints: prefer, resources: dummy("app", "300ms", meta) }),
+  );
   const on = (name: string): Promise<string> => cluster.runs(one, "app", (where) => where === name);
   await on("n2");
 
@@ -175,7 +172,7 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
   const wrong = `<primitive id="wrong" class="ocf" provider="systole" type="dummy">${parameters("wrong", { dellay: "1s" })}</primitive>`;
   const ghost = `<primitive id="ghost" class="ocf" provider="systole" type="dumy"/>`;
   const marks = (cluster: Cluster): string => join(cluster.directory, "marks");
-  const { field: cluster, one } = await begin(
+  const { cluster, one } = await begin(
     t,
     (of) => configuration(of, { resources: dummy("app") + own(marks(of)) + wrong + ghost }),
     { plugins: ["../own.ts", "../broken.ts"] },
@@ -236,7 +233,7 @@ test("with a fence device that refuses, misreports or hangs, nothing starts else
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
   const give = (of: Cluster, mode: string): string =>
     configuration(of, { fencing: device(of, mode), constraints: prefer, options: { "stonith-timeout": "1500ms" } });
-  const { field: cluster, one, two, three } = await begin(t, (of) => give(of, "fail"));
+  const { cluster, one, two, three } = await begin(t, (of) => give(of, "fail"));
   await cluster.runs(one, "app", (where) => where === "n3");
   const since = cluster.watch.events.length;
   await cluster.powerOff(three);
@@ -288,7 +285,7 @@ test("a third-party fence agent powers off a lost node, and its services start e
     writeFileSync(join(of.directory, "sbin", "fence_file"), FENCE_AGENT, { mode: 0o755 });
     return configuration(of, { fencing, constraints: prefer });
   };
-  const { field: cluster, one, two, three } = await begin(t, give, { fenceFolders: ["../sbin"] });
+  const { cluster, one, two, three } = await begin(t, give, { fenceFolders: ["../sbin"] });
   await cluster.runs(one, "app", (where) => where === "n3");
   await cluster.powerOff(three);
   await cluster.together(one, two);

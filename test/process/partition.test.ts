@@ -4,16 +4,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { requires } from "../lab/requires.ts";
 
-const skip = networksMissing() ?? false;
+const skip = requires("namespaces");
 const LINKS = [0, 1] as const;
 
 /** Far longer than the detection timeout of these clusters. */
 const SILENCE_MS = 2_500;
 
 /** Starts three nodes in one view, with `app` on a node other than the coordinator. */
-async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ field: Cluster; victim: ClusterNode }> {
+async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ cluster: Cluster; victim: ClusterNode }> {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
   const [first] = cluster.nodes;
   assert.ok(first);
@@ -25,7 +25,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ field: 
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
   await cluster.give(first, configuration(cluster, { constraints: prefer, resources: dummy("app") }));
   await cluster.runs(first, "app", (on) => on === victim.name);
-  return { field: cluster, victim };
+  return { cluster, victim };
 }
 
 /** Asserts that `victim` is fenced before `app` starts on another node, and that `victim` rejoins. */
@@ -48,7 +48,7 @@ async function fencedFirst(cluster: Cluster, victim: ClusterNode, since: number)
 test("one lost link is only reported; with both lost the node is fenced first, and rejoins when reconnected", {
   skip,
 }, async (t) => {
-  const { field: cluster, victim } = await begin(t);
+  const { cluster, victim } = await begin(t);
   const { networks } = cluster;
   const [other] = cluster.nodes.filter((node) => node.id !== victim.id);
   assert.ok(networks && other);
@@ -85,7 +85,7 @@ test("one lost link is only reported; with both lost the node is fenced first, a
 });
 
 test("a node that cannot send on one link stays a member, and runs operations", { skip }, async (t) => {
-  const { field: cluster, victim } = await begin(t);
+  const { cluster, victim } = await begin(t);
   for (const link of LINKS) {
     const since = cluster.watch.events.length;
     cluster.networks?.lose(victim.id, link, "mute");
@@ -101,7 +101,7 @@ test("a node that cannot send on one link stays a member, and runs operations", 
 });
 
 test("a node that cannot send, or cannot receive, is fenced, and the others continue", { skip }, async (t) => {
-  const { field: cluster, victim } = await begin(t);
+  const { cluster, victim } = await begin(t);
   for (const how of ["mute", "deaf"] as const) {
     await cluster.runs(victim, "app", (on) => on === victim.name);
     const since = cluster.watch.events.length;
@@ -116,7 +116,7 @@ test("a node that cannot send, or cannot receive, is fenced, and the others cont
 test("of two nodes that reach only the third, one is evicted and fenced, and nothing else changes", {
   skip,
 }, async (t) => {
-  const { field: cluster, victim } = await begin(t);
+  const { cluster, victim } = await begin(t);
   const [one, two] = cluster.nodes.filter((node) => node.id !== victim.id);
   assert.ok(one && two && cluster.networks);
   const since = cluster.watch.events.length;

@@ -63,11 +63,11 @@ async function began(t: Parameters<typeof Cluster.create>[0], nodes = 3) {
     assert.equal(output.code, code, `plugin ${args.join(" ")}: ${output.out}${output.err}`);
     return output;
   };
-  return { field: cluster, one, run };
+  return { cluster, one, run };
 }
 
 /** Adds the plugin on one node, and the resource. Returns the node that runs it. */
-async function litLamp({ field: cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<ClusterNode> {
+async function litLamp({ cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<ClusterNode> {
   await run(0, one, "add", "./first.ts", "--yes");
   const element = parseXml(
     `<primitive id="light" class="ocf" provider="systole" type="lamp"><instance_attributes id="light-p"><nvpair id="light-p-d" name="directory" value="${cluster.directory}/marks"/></instance_attributes><operations><op id="light-monitor" name="monitor" interval="300ms" timeout="10s"/></operations></primitive>`,
@@ -79,7 +79,7 @@ async function litLamp({ field: cluster, one, run }: Awaited<ReturnType<typeof b
 
 test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
   const begun = await began(t);
-  const { field: cluster, run } = begun;
+  const { cluster, run } = begun;
   const home = await litLamp(begun);
   await runsEverywhere(cluster, "first");
   for (const node of cluster.nodes)
@@ -149,7 +149,7 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
 });
 
 test("a resource that was configured before its plugin was added starts automatically", async (t) => {
-  const { field: cluster, one, run } = await began(t);
+  const { cluster, one, run } = await began(t);
   const made = await cluster.systole(undefined, "new", "resource-agent", "blinker");
   assert.equal(made.code, 0, made.err);
   const file = join(cluster.directory, "marks/blinker");
@@ -169,7 +169,7 @@ test("a resource that was configured before its plugin was added starts automati
 
 test("under systole dev a file change is live at once, an error changes nothing, and the resource keeps running", async (t) => {
   const begun = await began(t, 1);
-  const { field: cluster, one } = begun;
+  const { cluster, one } = begun;
   await litLamp(begun);
   const since = cluster.watch.events.length;
   const dev = spawn(process.execPath, [PROGRAM, "dev", "./first.ts", "--yes", "--socket", one.socketPath], {

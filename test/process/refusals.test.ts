@@ -8,8 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
-import { PROGRAM } from "../lab/cluster.ts";
-import { DEADLINE_MS } from "./cluster.ts";
+import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-refusals-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -47,13 +46,13 @@ async function refusal(changes: object, mount?: string): Promise<{ readonly code
 const NO_NAMESPACES =
   spawnSync("unshare", ["-Urm", "true"]).status === 0 ? false : "unshare cannot make a mount namespace here";
 
-test("a configuration with an unknown key", { timeout: DEADLINE_MS }, async () => {
+test("a configuration with an unknown key", { timeout: WAIT_MS }, async () => {
   const { code, line } = await refusal({ sockte: "x" });
   assert.equal(code, 78);
   assert.match(line, /"sockte".*Did you mean "socket"/);
 });
 
-test("a key file that other users can read", { timeout: DEADLINE_MS }, async () => {
+test("a key file that other users can read", { timeout: WAIT_MS }, async () => {
   const wide = join(directory, "wide.key");
   createKeyFile(wide);
   chmodSync(wide, 0o644);
@@ -62,7 +61,7 @@ test("a key file that other users can read", { timeout: DEADLINE_MS }, async () 
   assert.match(line, /chmod 600 .*wide\.key/);
 });
 
-test("an address that this machine does not have", { timeout: DEADLINE_MS }, async () => {
+test("an address that this machine does not have", { timeout: WAIT_MS }, async () => {
   const { code, line } = await refusal({
     nodes: [{ id: 1, name: "n1", links: [{ address: "192.0.2.1", port: 7000 }] }],
   });
@@ -70,14 +69,14 @@ test("an address that this machine does not have", { timeout: DEADLINE_MS }, asy
   assert.match(line, /192\.0\.2\.1:7000.*EADDRNOTAVAIL/);
 });
 
-test("a transport that does not exist", { timeout: DEADLINE_MS }, async () => {
+test("a transport that does not exist", { timeout: WAIT_MS }, async () => {
   const { code, line } = await refusal({ transport: { name: "telepathy" } });
   assert.equal(code, 78);
   assert.match(line, /no transport telepathy/);
 });
 
 test("a state directory on a read-only file system", {
-  timeout: DEADLINE_MS,
+  timeout: WAIT_MS,
   skip: NO_NAMESPACES,
 }, async () => {
   const { code, line } = await refusal({}, "ro");
@@ -85,7 +84,7 @@ test("a state directory on a read-only file system", {
   assert.match(line, /EROFS.*mount it for writing/);
 });
 
-test("a state directory on a full disk", { timeout: DEADLINE_MS, skip: NO_NAMESPACES }, async () => {
+test("a state directory on a full disk", { timeout: WAIT_MS, skip: NO_NAMESPACES }, async () => {
   const { code, line } = await refusal({}, "size=4k,nr_inodes=3");
   assert.equal(code, 74);
   assert.match(line, /ENOSPC.*Free some space/);

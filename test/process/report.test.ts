@@ -116,11 +116,11 @@ async function begin(t: Parameters<typeof Cluster.create>[0]) {
     return out;
   };
   const key = readFileSync(join(cluster.directory, "cluster.key"), "utf8").trim();
-  return { field: cluster, one, two, three, run, key };
+  return { cluster, one, two, three, run, key };
 }
 
 test("a report has everything but secrets, and can be read on another machine", async (t) => {
-  const { field: cluster, one, three, run, key } = await begin(t);
+  const { cluster, one, three, run, key } = await begin(t);
   await run(
     one,
     "resource",
@@ -171,7 +171,7 @@ test("a report has everything but secrets, and can be read on another machine", 
 });
 
 test("without a running node, the report is made from the disk", async (t) => {
-  const { field: cluster, one, run, key } = await begin(t);
+  const { cluster, one, run, key } = await begin(t);
   await cluster.powerOff(one);
   const output = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");
   assert.match(output, /^Warning: no answer from n2, n3\./);

@@ -41,7 +41,7 @@ async function historyOn(cluster: Cluster, node: ClusterNode) {
 
 async function begin(
   t: Parameters<typeof Cluster.create>[0],
-): Promise<{ field: Cluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
+): Promise<{ cluster: Cluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
   const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
@@ -49,11 +49,11 @@ async function begin(
   await cluster.together(one, two, three);
   await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
   await cluster.runs(one, "app");
-  return { field: cluster, nodes: [one, two, three] };
+  return { cluster, nodes: [one, two, three] };
 }
 
 test("no acknowledged change is lost in a cluster restart, or in a power cut during changes", async (t) => {
-  const { field: cluster, nodes } = await begin(t);
+  const { cluster, nodes } = await begin(t);
   const [one, two, three] = nodes;
   await noteNumber(cluster, one, 0);
   for (const node of nodes) cluster.signal(node, "SIGTERM");
@@ -97,7 +97,7 @@ test("no acknowledged change is lost in a cluster restart, or in a power cut dur
 });
 
 test("a node that missed many changes, lost its store, or has a damaged one, catches up", async (t) => {
-  const { field: cluster, nodes } = await begin(t);
+  const { cluster, nodes } = await begin(t);
   const [one, two, three] = nodes;
   cluster.signal(three, "SIGTERM");
   assert.equal(await cluster.ended(three), 0);

@@ -28,7 +28,7 @@ async function killAll(cluster: Cluster, ...nodes: readonly ClusterNode[]): Prom
 }
 
 test("a node that missed a removal and coordinates after a restart of all does not fence the removed machine", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t, { "dc-deadtime": "1s" });
+  const { cluster, one, two, three, four } = await threeOfFour(t, { "dc-deadtime": "1s" });
   await mustRun(cluster, one, ...memberAddArgs("n4", 4));
   cluster.start(four);
   await cluster.together(one, two, three, four);
@@ -79,7 +79,7 @@ test("a node that missed a removal and coordinates after a restart of all does n
 });
 
 test("a node that missed an addition lets the new node in after a restart of all, and a node that never started is not fenced", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  const { cluster, one, two, three, four } = await threeOfFour(t);
   await stop(cluster, one);
   await cluster.together(two, three);
   await mustRun(cluster, two, ...memberAddArgs("n4", 4));
@@ -94,7 +94,7 @@ test("a node that missed an addition lets the new node in after a restart of all
 });
 
 test("neither member add nor member remove marks an unseen node as down", async (t) => {
-  const { field: cluster, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
+  const { cluster, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
   await killAll(cluster, one, two, three);
   for (const node of [one, two]) cluster.start(node);
   await cluster.together(one, two);
@@ -107,7 +107,7 @@ test("neither member add nor member remove marks an unseen node as down", async 
 });
 
 test("a node whose file cannot be written works with the new list, and writes it later", async (t) => {
-  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  const { cluster, one, two, three, four } = await threeOfFour(t);
   await stop(cluster, three);
   await cluster.together(one, two);
   await mustRun(cluster, one, ...memberAddArgs("n4", 4));
@@ -125,7 +125,7 @@ test("a node whose file cannot be written works with the new list, and writes it
 });
 
 test("a key change interrupted by a restart of all nodes completes by itself, with one key everywhere", async (t) => {
-  const { field: cluster, one, two, three } = await threeOfFour(t);
+  const { cluster, one, two, three } = await threeOfFour(t);
   const nodes = [one, two, three];
   const changing = cluster.systole(two, "key", "change");
   // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
@@ -153,7 +153,7 @@ test("a key change interrupted by a restart of all nodes completes by itself, wi
 });
 
 test("a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file", async (t) => {
-  const { field: cluster, one, two } = await threeOfFour(t);
+  const { cluster, one, two } = await threeOfFour(t);
   const invite = async (node: ClusterNode) =>
     JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
   const directory = join(cluster.directory, "new");

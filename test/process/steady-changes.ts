@@ -1,9 +1,9 @@
 // Background writer that keeps changing the configuration through each node in turn, whatever happens to the nodes.
 
 import assert from "node:assert/strict";
-import { setInterval } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
+import { Client } from "../lab/client.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
 /** Minimum interval between changes, because the nodes share their machine. */
@@ -25,35 +25,24 @@ function valueIn(element: Element): string | undefined {
 /** Makes changes until `stop` is called, and counts the acknowledgements per node. */
 export class SteadyChanges {
   readonly #cluster: Cluster;
-  readonly #acknowledged = new Map<string, number>();
-  readonly #work: Promise<void>;
-  #count = 0;
-  #isOver = false;
+  readonly #client: Client;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#work = this.#run();
-  }
-
-  async #run(): Promise<void> {
-    // Unreferenced, so that a test that fails before `stop` still ends.
-    for await (const _ of setInterval(PAUSE_MS, undefined, { ref: false })) {
-      if (this.#isOver) return;
-      this.#count += 1;
-      const node = this.#cluster.nodes[this.#count % this.#cluster.nodes.length];
-      const answer = node && put(this.#cluster, node, this.#count);
-      if (node === undefined || answer === undefined) continue;
+    const request = async (number: number): Promise<string | undefined> => {
+      const node = cluster.nodes[number % cluster.nodes.length];
+      assert.ok(node);
       // An exiting node or a partition without quorum refuses the change.
-      const isDone = await answer.then(
-        () => true,
-        () => false,
+      return await put(cluster, node, number)?.then(
+        () => node.name,
+        () => undefined,
       );
-      if (isDone) this.#acknowledged.set(node.name, this.acknowledgedBy(node) + 1);
-    }
+    };
+    this.#client = new Client([{ request }], { pauseMs: PAUSE_MS });
   }
 
   acknowledgedBy({ name }: ClusterNode): number {
-    return this.#acknowledged.get(name) ?? 0;
+    return this.#client.acknowledged.filter(({ answer }) => answer === name).length;
   }
 
   /** Waits for more changes to succeed through each of these nodes. */
@@ -65,14 +54,13 @@ export class SteadyChanges {
 
   /** Makes a last change, which all nodes must have. */
   async stop(): Promise<void> {
-    this.#isOver = true;
-    await this.#work;
+    await this.#client.stop();
     const [first] = this.#cluster.nodes;
     assert.ok(first);
-    await put(this.#cluster, first, this.#count + 1);
+    await put(this.#cluster, first, this.#client.sent + 1);
     for (const node of this.#cluster.nodes) {
       const { element } = await this.#cluster.client(node).call("cib-query", { section: "configuration" });
-      assert.equal(valueIn(element), `${this.#count + 1}`, node.name);
+      assert.equal(valueIn(element), `${this.#client.sent + 1}`, node.name);
     }
   }
 }

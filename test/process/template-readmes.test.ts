@@ -1,7 +1,7 @@
 // Runs the README commands of each template that works on one machine, in a real cluster against the real service.
 
 import assert from "node:assert/strict";
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,6 +14,7 @@ import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { createProject } from "../../runtime/cli/new.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-readmes-"));
 let cluster: DemoCluster;
@@ -39,11 +40,6 @@ after(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-function missing(program: string): string | false {
-  const { status } = spawnSync("sh", ["-c", `command -v ${program}`]);
-  return status !== 0 && `${program} is not installed`;
-}
-
 async function shell(cwd: string, script: string): Promise<string> {
   const env = {
     ...process.env,
@@ -64,7 +60,7 @@ async function readme(kind: string, name: string, template?: string) {
 
 for (const [template, skip] of [
   ["minimal", false],
-  ["command", missing("redis-server")],
+  ["command", requires({ "redis-server": "redis-server" })],
 ] as const) {
   test(`the ${template} resource agent runs alone and in the cluster`, { skip }, async () => {
     const { project, blocks } = await readme("resource-agent", template, template);
@@ -75,7 +71,7 @@ for (const [template, skip] of [
 }
 
 test("the promotable agent keeps a write through a switchover and a crash", {
-  skip: missing("redis-server"),
+  skip: requires({ "redis-server": "redis-server" }),
 }, async () => {
   const { project, blocks } = await readme("resource-agent", "replicated", "promotable");
   const [create = "", moveAndDelete = ""] = blocks;

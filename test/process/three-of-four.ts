@@ -25,7 +25,7 @@ export async function threeOfFour(
   const withFour = configuration(cluster, { resources: dummy("app"), options });
   await cluster.give(one, withFour.replace(/<node id="4".*?(\/>|<\/node>)/, ""));
   await cluster.runs(one, "app");
-  return { field: cluster, one, two, three, four, program };
+  return { cluster, one, two, three, four, program };
 }
 
 export function keyFileOf(node: ClusterNode): string {

@@ -7,7 +7,7 @@ import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
 async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
-  readonly field: Cluster;
+  readonly cluster: Cluster;
   readonly one: ClusterNode;
   readonly run: (...args: readonly string[]) => Promise<string>;
 }> {
@@ -22,11 +22,11 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
     return out;
   };
   await run("property", "set", "stonith-enabled", "false");
-  return { field: cluster, one, run };
+  return { cluster, one, run };
 }
 
 test("a service is added, runs, and is removed without any XML", async (t) => {
-  const { field: cluster, one, run } = await begin(t);
+  const { cluster, one, run } = await begin(t);
   const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "web", "process", ...args), /"web" runs on n2 now\.\n$/);
 
@@ -40,7 +40,7 @@ test("a service is added, runs, and is removed without any XML", async (t) => {
 });
 
 test("a restart happens in place, including dependents", async (t) => {
-  const { field: cluster, run } = await begin(t);
+  const { cluster, run } = await begin(t);
   await run("resource", "create", "db", "dummy", "--group", "site");
   await run("resource", "create", "api", "dummy", "--group", "site");
   const since = cluster.watch.events.length;
@@ -56,7 +56,7 @@ test("a restart happens in place, including dependents", async (t) => {
 });
 
 test("with --wait, a change returns when its transition is done, and fails if that fails", async (t) => {
-  const { field: cluster, one, run } = await begin(t);
+  const { cluster, one, run } = await begin(t);
   const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
   assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);

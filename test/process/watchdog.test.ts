@@ -4,18 +4,19 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
-import { networksMissing } from "../lab/network.ts";
+import { resettingMachines } from "../lab/machine.ts";
+import { requires } from "../lab/requires.ts";
 import { FakeWatchdog, waitForWatchdogs } from "./watchdog-fake.ts";
 
-const skip = networksMissing() ?? false;
+const skip = requires("namespaces");
 
 async function begin(t: TestContext): Promise<{
-  readonly field: Cluster;
+  readonly cluster: Cluster;
   readonly watchdogs: ReadonlyMap<string, FakeWatchdog>;
   readonly victim: ClusterNode;
   readonly others: readonly ClusterNode[];
 }> {
-  const cluster = await Cluster.create(t, { networks: true, machines: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true, machines: resettingMachines, losesNodes: true });
   const watchdogs = new Map(cluster.nodes.map((node) => [node.name, new FakeWatchdog(cluster, node)]));
   t.after(() => {
     for (const watchdog of watchdogs.values()) watchdog.close();
@@ -35,11 +36,11 @@ async function begin(t: TestContext): Promise<{
   await cluster.give(first, configuration(cluster, wanted));
   await cluster.runs(first, "app", (on) => on === victim.name);
   await waitForWatchdogs(cluster);
-  return { field: cluster, watchdogs, victim, others: cluster.nodes.filter((node) => node !== victim) };
+  return { cluster, watchdogs, victim, others: cluster.nodes.filter((node) => node !== victim) };
 }
 
 test("a hung machine is reset by its watchdog before its service starts elsewhere", { skip }, async (t) => {
-  const { field: cluster, watchdogs, victim, others } = await begin(t);
+  const { cluster, watchdogs, victim, others } = await begin(t);
   const since = cluster.watch.events.length;
   await cluster.freeze(victim);
   const started = await cluster.event(
@@ -58,7 +59,7 @@ test("a hung machine is reset by its watchdog before its service starts elsewher
 });
 
 test("a partitioned node stops its service in time, is not reset, and rejoins", { skip }, async (t) => {
-  const { field: cluster, watchdogs, victim, others } = await begin(t);
+  const { cluster, watchdogs, victim, others } = await begin(t);
   const since = cluster.watch.events.length;
   for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, false);
   const started = cluster.event(

@@ -10,6 +10,7 @@ import { markOf } from "../../runtime/os/processes/marks.ts";
 import { procText } from "../../runtime/os/processes/proc.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { prefixedMachines } from "../lab/machine.ts";
 import { PRINT_SETTINGS, skip, threadPriorities } from "./scheduling.ts";
 
 const ordinarySettings = execSync(PRINT_SETTINGS, { encoding: "utf8" });
@@ -36,7 +37,7 @@ function writeResources(directory: string): string {
 
 /** Starts a node behind the command `prefix`, and waits for both resources. */
 async function startNode(t: TestContext, prefix: readonly string[], config: { realTimePriority?: boolean } = {}) {
-  const cluster = await Cluster.create(t, { nodes: 1, machines: (_, command) => [...prefix, ...command] });
+  const cluster = await Cluster.create(t, { nodes: 1, machines: prefixedMachines(() => prefix) });
   const node = cluster.node("n1");
   const resources = writeResources(cluster.directory);
   cluster.configure(node, { agentFolders: [join(cluster.directory, "ocf")], ...config });

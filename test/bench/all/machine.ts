@@ -6,9 +6,7 @@ import { arch, availableParallelism, cpus, release, totalmem } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { NODE_VERSION } from "../../../runtime/packaging/node-release.ts";
-import { missing } from "../../interop/agent-harness.ts";
-import { missing as labMissing } from "../../interop/fence-harness.ts";
-import { networksMissing } from "../../lab/network.ts";
+import { requires } from "../../lab/requires.ts";
 import { PROGRAMS } from "./steps.ts";
 
 export const PROJECT = join(import.meta.dirname, "../../..");
@@ -19,7 +17,7 @@ const SAMPLE_MS = 1_000;
 
 /** What the benchmarks need and do not find, or false. */
 export function machineMissing(): string | false {
-  return networksMissing() || labMissing({}) || missing(PROGRAMS);
+  return requires("namespaces", "../shared/lab", PROGRAMS);
 }
 
 function cpuTicks(): { readonly idle: number; readonly all: number } {

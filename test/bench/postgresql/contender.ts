@@ -1,10 +1,9 @@
 // Interface of a PostgreSQL manager under benchmark, on three machines.
 
-import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../lab/cluster.ts";
+import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
 
 export interface Contender {
-  readonly cluster: RecipeCluster;
+  readonly cluster: Cluster;
   /** The client writes to each of these addresses at the same time. */
   readonly addresses: readonly string[];
   /** The primary, if all three servers replicate and the manager is ready for a failover. */

@@ -1,10 +1,10 @@
 // Debian's Patroni with etcd on the same kind of machines, with synchronous replication and the shortest timeouts that its manual allows.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
 import { eventually } from "../../eventually.ts";
-import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../lab/cluster.ts";
+import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
+import { PID_NAMESPACE } from "../../lab/command.ts";
+import { recipeMachines } from "../../lab/recipes.ts";
 import type { Scope } from "../../scope.ts";
 import { PASSWORD, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "../../soak/databases/kinds.ts";
 import type { Contender } from "./contender.ts";
@@ -46,10 +46,9 @@ function configuration(node: ClusterNode): unknown {
   };
 }
 
-/** Killing the returned process kills all processes of the machine. */
-function boot(cluster: RecipeCluster, node: ClusterNode): ChildProcess {
+function boot(cluster: Cluster, node: ClusterNode): void {
   const [clients, peers] = [2379, 2380].map((port) => `http://${addressOf(node)}:${port}`);
-  const members = cluster.field.nodes.map((one) => `${one.name}=http://${addressOf(one)}:2380`);
+  const members = cluster.nodes.map((one) => `${one.name}=http://${addressOf(one)}:2380`);
   const script = `exec >>/var/log/patroni-bench.log 2>&1
     mount -t tmpfs shm /dev/shm; mount -t tmpfs run /run; install -d -o postgres /run/postgresql
     rm -f /var/lib/postgresql/patroni/postmaster.pid
@@ -57,48 +56,37 @@ function boot(cluster: RecipeCluster, node: ClusterNode): ChildProcess {
       --listen-client-urls ${clients} --advertise-client-urls ${clients} --listen-peer-urls ${peers} --initial-advertise-peer-urls ${peers} &
     runuser -u postgres -- patroni ${CONFIGURATION} &
     wait`;
-  const [program = "", ...enter] = cluster.enter(node);
-  const machine = ["unshare", "--pid", "--ipc", "--fork", "--kill-child=SIGKILL", "--mount-proc"];
-  return spawn(program, [...enter, ...machine, "bash", "-c", script], {
-    stdio: "ignore",
-    env: { PATH: process.env["PATH"] },
-  });
+  cluster.machine(node).start([...PID_NAMESPACE, "--ipc", "bash", "-c", script]);
 }
 
 export async function startPatroni(scope: Scope): Promise<Contender> {
-  const cluster = await recipeCluster(scope);
-  const { field } = cluster;
+  const cluster = await recipeMachines(scope);
   // Only the machines are needed.
-  field.watch.close();
-  await Promise.all(field.nodes.map((node) => field.powerOff(node)));
-  const running = new Map<ClusterNode, ChildProcess>();
-  for (const node of field.nodes) {
+  cluster.watch.close();
+  for (const node of cluster.nodes) {
     await cluster.sh(node, `echo '${JSON.stringify(configuration(node))}' > ${CONFIGURATION}`);
-    running.set(node, boot(cluster, node));
-    scope.after(() => running.get(node)?.kill("SIGKILL"));
+    boot(cluster, node);
   }
   const api = (node: ClusterNode, path: string) => `curl -fsS -m 60 http://${addressOf(node)}:8008/${path}`;
   const having = async (role: "primary" | "synchronous" | "asynchronous"): Promise<ClusterNode | undefined> => {
-    for (const node of field.nodes) if ((await cluster.attempt("client", api(node, role))).code === 0) return node;
+    for (const node of cluster.nodes) if ((await cluster.attempt("client", api(node, role))).code === 0) return node;
     return undefined;
   };
   const primaryIfWhole = async () =>
     (await having("synchronous")) && (await having("asynchronous")) && having("primary");
   const first = await eventually(primaryIfWhole, "Patroni's first primary", {
-    state: () => cluster.sh(field.node("n1"), "tail -40 /var/log/patroni-bench.log"),
+    state: () => cluster.sh(cluster.node("n1"), "tail -40 /var/log/patroni-bench.log"),
   });
   await cluster.sh("client", requestScript(POSTGRESQL, addressOf(first), POSTGRESQL.requests.prepare));
   return {
     cluster,
     // Patroni has no virtual IP. A client that tries all servers at once is faster than any proxy.
-    addresses: field.nodes.map(addressOf),
+    addresses: cluster.nodes.map(addressOf),
     primaryIfWhole,
     async whileOff(node, meanwhile) {
       await cluster.powerOff(node);
-      running.get(node)?.kill("SIGKILL");
       await meanwhile();
-      await cluster.sh("client", `ip link set lan${node.id} up`);
-      running.set(node, boot(cluster, node));
+      boot(cluster, node);
     },
     async switchOver(from) {
       const to = await having("synchronous");

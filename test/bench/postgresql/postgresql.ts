@@ -3,13 +3,12 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
-import { missing } from "../../interop/agent-harness.ts";
-import { recipesMissing } from "../../interop/recipe.ts";
+import { Client } from "../../lab/client.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";
+import { requires } from "../../lab/requires.ts";
+import { Session } from "../../lab/session.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
-import { Session } from "../../soak/databases/session.ts";
-import { Writer } from "../../soak/databases/writer.ts";
 import { reportComparison } from "../comparison.ts";
 import { median } from "../figures.ts";
 import { numberOption } from "../options.ts";
@@ -30,7 +29,7 @@ interface Gaps {
 
 export async function benchPostgresql(options: readonly string[]): Promise<void> {
   const isAlone = options.includes("--alone");
-  const obstacle = recipesMissing() || missing({ ...POSTGRESQL.programs, ...(isAlone ? {} : PATRONI_PROGRAMS) });
+  const obstacle = requires("namespaces", "overlays", { ...POSTGRESQL.programs, ...(isAlone ? {} : PATRONI_PROGRAMS) });
   if (obstacle) throw new Error(`This benchmark cannot run: ${obstacle}.`);
   const runs = numberOption(options, "runs", 5);
   const timeoutMs = numberOption(options, "client-timeout", 250);
@@ -62,23 +61,18 @@ async function measure(scope: Scope, contender: Contender, runs: number, timeout
   const sessions = contender.addresses.map(
     (address) => new Session([...cluster.enter("client"), ...POSTGRESQL.client(address, "application")], timeoutMs),
   );
-  const writer = new Writer(POSTGRESQL, sessions, WRITE_PAUSE_MS);
+  const channels = sessions.map((session) => session.channel(POSTGRESQL.write));
+  const writer = new Client(channels, { pauseMs: WRITE_PAUSE_MS });
   scope.after(() => writer.stop());
   const whole = () => eventually(() => contender.primaryIfWhole(), "three servers that replicate");
   const writesAgain = async (): Promise<void> => {
-    // An acknowledgement from before the event may still be in flight.
-    const count = writer.acknowledged.length + 2;
-    await eventually(() => writer.acknowledged.length > count, "an acknowledged write");
+    await writer.served();
     await sleep(SETTLE_MS);
   };
-  const ready = async (): Promise<{ primary: ClusterNode; from: number }> => {
+  const ready = async (): Promise<{ primary: ClusterNode; fromMs: number }> => {
     const primary = await whole();
     await writesAgain();
-    return { primary, from: writer.acknowledged.length - 1 };
-  };
-  const longestGap = (from: number): number => {
-    const times = writer.acknowledged.slice(from).map(({ atMs }) => atMs);
-    return Math.max(...times.map((atMs, index) => atMs - (times[index - 1] ?? atMs)));
+    return { primary, fromMs: (await writer.served()).atMs };
   };
 
   const [crash, switchover]: [number[], number[]] = [[], []];
@@ -86,13 +80,13 @@ async function measure(scope: Scope, contender: Contender, runs: number, timeout
     const planned = await ready();
     await contender.switchOver(planned.primary);
     await writesAgain();
-    switchover.push(longestGap(planned.from));
+    switchover.push(writer.longestGapMs(planned.fromMs));
 
-    const { primary, from } = await ready();
+    const { primary, fromMs } = await ready();
     assert.notEqual(primary, planned.primary, "the switchover has moved the primary");
     await contender.whileOff(primary, async () => {
       await writesAgain();
-      crash.push(longestGap(from));
+      crash.push(writer.longestGapMs(fromMs));
     });
   }
   const { id } = await whole();

@@ -16,7 +16,7 @@ export async function startSystole(scope: Scope): Promise<Contender> {
     async primaryIfWhole() {
       const { out } = await rig.operate("systole status");
       const name = /Promoted (n\d); Unpromoted n\d n\d/.exec(out)?.[1];
-      return name !== undefined && out.includes("replicas in sync 2") ? cluster.field.node(name) : undefined;
+      return name !== undefined && out.includes("replicas in sync 2") ? cluster.node(name) : undefined;
     },
     async whileOff(node, meanwhile) {
       const machine = rig.machines.find((one) => one.node === node);
@@ -24,7 +24,7 @@ export async function startSystole(scope: Scope): Promise<Contender> {
       await machine.whileOff(meanwhile);
     },
     async switchOver(from) {
-      const to = cluster.field.nodes.find((node) => node !== from)?.name;
+      const to = cluster.nodes.find((node) => node !== from)?.name;
       await cluster.sh(from, `systole resource move db-clone ${to} --promoted --yes`);
       await cluster.sh(from, "systole resource clear db-clone --yes");
     },

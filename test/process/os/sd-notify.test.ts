@@ -1,7 +1,7 @@
 // Tests that sd_notify messages arrive intact: at a path, in the abstract namespace, and through systemd-notify without native calls.
 
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { notifyByProgram, takeServiceManager } from "../../../runtime/os/sd-notify.ts";
+import { requires } from "../../lab/requires.ts";
 
 /** Node.js has no Unix datagram sockets. Prints a ready line, then each datagram as a line of JSON. */
 const RECEIVER = `import json, socket, sys
@@ -19,9 +20,6 @@ print(json.dumps("listens"), flush=True)
 while True:
     print(json.dumps(receiver.recv(4096).decode()), flush=True)
 `;
-
-const missing = (program: string) =>
-  spawnSync(program, ["--version"], { stdio: "ignore" }).status === 0 ? false : `missing: ${program}`;
 
 async function receive(t: TestContext, path: string): Promise<() => Promise<unknown>> {
   const child = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
@@ -39,7 +37,7 @@ function place(t: TestContext): string {
 }
 
 test("lines arrive as one datagram, at a path and in the abstract namespace", {
-  skip: missing("python3"),
+  skip: requires({ python3: "python3" }),
 }, async (t) => {
   for (const path of [place(t), `@systole-test-${process.pid}`]) {
     const next = await receive(t, path);
@@ -50,7 +48,9 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
   }
 });
 
-test("without native calls, systemd-notify sends the same message", { skip: missing("systemd-notify") }, async (t) => {
+test("without native calls, systemd-notify sends the same message", {
+  skip: requires({ "systemd-notify": "systemd" }),
+}, async (t) => {
   const path = place(t);
   const next = await receive(t, path);
   const received = next();

@@ -1,20 +1,22 @@
-// The chaos campaign, inside its capsule. Runs rounds of faults, after each of which the cluster must recover by itself. Stops at the first violation.
+// The chaos campaign, inside private namespaces. Runs rounds of faults, after each of which the cluster must recover by
+// itself. Stops at the first violation.
 
+import assert from "node:assert/strict";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
-import type { NodeReport } from "../../../runtime/cli/demo/watch.ts";
+import { ClusterWatch, type NodeReport } from "../../../runtime/cli/demo/watch.ts";
 import { EXIT } from "../../../runtime/os/errors.ts";
-import { makeNetworks } from "../../lab/network.ts";
-import { initCapsule } from "./capsule.ts";
+import type { Cluster } from "../../lab/cluster.ts";
+import type { Container } from "../../lab/machines/container.ts";
+import { onStopRequest } from "../../lab/namespaces.ts";
+import { PowerSwitch } from "../../lab/power.ts";
 import { Ledger, Writer } from "./changes.ts";
 import { type CampaignOptions, TIMELINE_FILE } from "./chaos.ts";
-import { configure, prepareNodes, waitWhile, whyNotTogether } from "./cluster.ts";
 import { busyLoops, Faults } from "./faults.ts";
-import { Machine } from "./machine.ts";
 import { describeFault, planRound } from "./plan.ts";
-import { PowerSwitch } from "./power-switch.ts";
+import { createRig, diskOf } from "./rig.ts";
 import { configuration, Services } from "./services.ts";
 import { epochMs, Timeline } from "./story.ts";
 
@@ -38,7 +40,7 @@ const UNCAUGHT = /^ {4}at .+:\d+:\d+\)?$/m;
 class Campaign {
   readonly #options: CampaignOptions;
   readonly #timeline = new Timeline((text) => process.stdout.write(`${text}\n`));
-  readonly #machines: readonly Machine[];
+  readonly #cluster: Cluster<Container>;
   readonly #services: Services;
   readonly #power: PowerSwitch;
   readonly #faults: Faults;
@@ -54,22 +56,32 @@ class Campaign {
     this.#onFound = resolve;
   });
 
-  constructor(options: CampaignOptions) {
+  constructor(options: CampaignOptions, cluster: Cluster<Container>) {
     this.#options = options;
-    const { folder: directory, program, nodes } = options;
-    const networks = makeNetworks(nodes);
-    const watch = { ended: (machine: Machine, code: number) => this.#nodeEnded(machine, code) };
-    const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    this.#machines = ids.map((id) => new Machine({ id, folder: directory, enter: networks.enter(id), program, watch }));
-    this.#services = new Services(join(directory, "services"), this.#machines);
-    const switchFolder = join(directory, "power");
-    const timeline = this.#timeline;
-    const machines = this.#machines;
-    this.#power = new PowerSwitch({ folder: switchFolder, machines, story: timeline, lies: options.lyingFence });
-    this.#faults = new Faults({ machines, networks, power: this.#power, services: this.#services, story: timeline });
+    this.#cluster = cluster;
+    const { directory, machines, networks, nodes } = cluster;
+    assert.ok(networks);
+    for (const machine of machines) machine.onDaemonExit = (code) => this.#nodeEnded(machine, code);
+
+    this.#services = new Services(join(directory, "services"), machines);
+    this.#power = new PowerSwitch({
+      directory: join(directory, "power"),
+      machines,
+      start: ({ node }) => cluster.start(node, {}, options.program),
+      note: (text) => this.#timeline.note("power", text),
+      lies: options.lyingFence,
+    });
+    this.#faults = new Faults({
+      machines,
+      networks,
+      power: this.#power,
+      services: this.#services,
+      story: this.#timeline,
+    });
+
     const onLoss = (text: string): void => this.found(text);
-    this.#writers = machines.map((_, at) => {
-      return new Writer({ machines: [...machines.slice(at), ...machines.slice(0, at)], ledger: this.#ledger, onLoss });
+    this.#writers = nodes.map((_, at) => {
+      return new Writer({ machines: [...nodes.slice(at), ...nodes.slice(0, at)], ledger: this.#ledger, onLoss });
     });
   }
 
@@ -118,11 +130,11 @@ class Campaign {
   async close(): Promise<number> {
     for (const writer of this.#writers) writer.stop();
     const { folder: directory, minutes, nodes, seed, loops, keep } = this.#options;
-    const logs = this.#machines.map(({ name, logPath: path }) => ({ name, path }));
+    const logs = this.#cluster.nodes.map(({ name, logPath: path }) => ({ name, path }));
     const last = this.#found === undefined ? [] : this.#timeline.last(TIMELINE_MS, logs);
     await this.#power.close();
     if (this.#found !== undefined || keep) {
-      for (const { disk, folder: own } of this.#machines) cpSync(disk, join(own, "store"), { recursive: true });
+      for (const node of this.#cluster.nodes) cpSync(diskOf(node), join(node.directory, "store"), { recursive: true });
       writeFileSync(
         join(directory, TIMELINE_FILE),
         `${this.#timeline.last(Number.POSITIVE_INFINITY, logs).join("\n")}\n`,
@@ -131,7 +143,7 @@ class Campaign {
     if (last.length > 0) process.stdout.write(`\n${last.join("\n")}\n\n`);
     const early = this.#interrupted ? " (interrupted)" : "";
     const about = `${minutes} minutes${early}, ${nodes} nodes, seed ${seed}, ${loops} busy loops`;
-    const seen = `${this.#ledger.count} acknowledged changes, ${this.#power.wishes.length} fences`;
+    const seen = `${this.#ledger.count} acknowledged changes, ${this.#power.fenced.length} fences`;
     const figures = `${this.#made} faults, ${seen}, whole after ${this.#slowestSeconds.toFixed(1)} s at most`;
     process.stdout.write(`${about}: ${figures}; ${this.#found ?? "nothing found"}\n`);
     if (this.#found !== undefined) return FOUND_CODE;
@@ -139,19 +151,23 @@ class Campaign {
   }
 
   async #begin(): Promise<void> {
-    const { folder: directory, program, nodes } = this.#options;
-    prepareNodes(directory, program, this.#machines);
-    await Promise.all(this.#machines.map((machine) => this.#power.boot(machine)));
-    await this.#until("the cluster has formed", (reports) => whyNotTogether(reports, nodes));
+    const cluster = this.#cluster;
+    const { directory, machines, nodes } = cluster;
+    await Promise.all(machines.map((machine) => this.#power.boot(machine)));
+    await this.#until("the cluster has formed", (reports) => whyNotTogether(reports, nodes.length));
     if (this.#found !== undefined) return;
-    await configure(this.#machines, configuration(this.#machines, this.#services, join(directory, "power")));
+
+    await cluster.together(...nodes);
+    await cluster.give(cluster.node("n1"), configuration(nodes, this.#services, join(directory, "power")));
+    // It would request the full state of each node after every change.
+    cluster.watch.close();
   }
 
-  #nodeEnded(machine: Machine, code: number): void {
-    this.#timeline.note("soak", `the node on ${machine.name} has ended with ${code}`);
-    const logTail = readFileSync(machine.logPath, "utf8").slice(-LOG_TAIL_LENGTH);
+  #nodeEnded(machine: Container, code: number): void {
+    this.#timeline.note("soak", `the node on ${machine.node.name} has ended with ${code}`);
+    const logTail = readFileSync(machine.node.logPath, "utf8").slice(-LOG_TAIL_LENGTH);
     if (BUGS.has(code) || (code === 1 && UNCAUGHT.test(logTail)))
-      this.found(`the node on ${machine.name} has ended with ${code}, which is a bug: see its log`);
+      this.found(`the node on ${machine.node.name} has ended with ${code}, which is a bug: see its log`);
     this.#faults.nodeEnded(machine);
   }
 
@@ -172,7 +188,7 @@ class Campaign {
     const whole = await this.#until("the cluster is whole", (reports) => {
       const silent = this.#writers.find((writer, at) => writer.done <= (before[at] ?? 0) + 1);
       return (
-        whyNotTogether(reports, this.#machines.length) ??
+        whyNotTogether(reports, this.#cluster.nodes.length) ??
         this.#services.wrong() ??
         (silent === undefined ? undefined : `no new change of the client ${silent.name} is done`)
       );
@@ -183,13 +199,35 @@ class Campaign {
   }
 
   async #until(what: string, why: (reports: readonly NodeReport[]) => string | undefined): Promise<boolean> {
-    const last = await waitWhile(this.#machines, why, RECOVERY_MS, () => this.#found !== undefined);
+    // A new watch has no report from before the faults.
+    const watch = new ClusterWatch(this.#cluster.nodes);
+    const endMs = performance.now() + RECOVERY_MS;
+    let last = why(watch.reports());
+    while (last !== undefined && this.#found === undefined && performance.now() < endMs) {
+      await wait(POLL_MS);
+      last = why(watch.reports());
+    }
+    watch.close();
+
     if (last !== undefined) this.found(`not within ${RECOVERY_MS / 1000} s: ${what}; ${last}`);
     return last === undefined;
   }
 }
 
-initCapsule(() => campaign.interrupt());
-const campaign = new Campaign(JSON.parse(process.argv[2] ?? "{}"));
+/** Why the nodes are not all in one established primary view; undefined if they are. */
+function whyNotTogether(reports: readonly NodeReport[], count: number): string | undefined {
+  if (reports.length < count) return `only ${reports.map(({ node }) => node.name).join(", ") || "no node"} answers`;
+  for (const { node, report } of reports) {
+    const { standing } = report;
+    const members = standing?.view.members.length ?? 0;
+    if (members < count) return `${node.name} is in a view of ${members}`;
+    if (standing?.established !== true || !standing.primary) return `${node.name} says: ${standing?.reason}`;
+  }
+  return undefined;
+}
+
+const options: CampaignOptions = JSON.parse(process.argv[2] ?? "{}");
+const campaign = new Campaign(options, await createRig(options.folder, options.program, options.nodes));
+onStopRequest(() => campaign.interrupt());
 await Promise.race([campaign.run(), campaign.over]);
 process.exit(await campaign.close());

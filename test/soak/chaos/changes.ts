@@ -7,7 +7,7 @@ import { type Connection, connectApi } from "../../../runtime/client/connection.
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
-import type { Machine } from "./machine.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 
 const PAUSE_MS = 250;
 const RETRY_MS = 100;
@@ -50,7 +50,7 @@ function valuesOf(element: Element): [string, number][] {
 
 export interface WriterOptions {
   /** In the order in which they are tried. The client is named after the first. */
-  readonly machines: readonly Machine[];
+  readonly machines: readonly ClusterNode[];
   readonly ledger: Ledger;
   /** Called when an acknowledged change is missing. */
   readonly onLoss: (text: string) => void;

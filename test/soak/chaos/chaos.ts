@@ -1,19 +1,21 @@
-// `npm run soak -- chaos`: real nodes under random faults, observed from outside. This is the launcher outside the capsule: it parses options, and creates and
-// cleans up the output directory.
+// `npm run soak -- chaos`: real nodes under random faults, observed from outside. This is the launcher: it parses
+// options, and creates and cleans up the output directory.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { capsuleMissing, runInCapsule } from "./capsule.ts";
+import { runInNamespaces } from "../../lab/namespaces.ts";
+import { requires } from "../../lab/requires.ts";
 import { FAULT_KINDS, type FaultKind, isFaultKind } from "./plan.ts";
+import { CHAOS } from "./rig.ts";
 
 /** Two nodes need an arbiter or a special rule, which is out of scope here. */
 const MIN_NODES = 3;
 const MAX_NODES = 9;
 
-/** Options passed into the capsule. */
+/** Options of campaign.ts. */
 export interface CampaignOptions {
   readonly folder: string;
   readonly program: string;
@@ -37,8 +39,8 @@ export const CHAOS_USAGE = `chaos [--minutes N] [--nodes N] [--seed N] [--loops 
 
 /** Runs the campaign. Returns true if it found no violation. */
 export async function chaos(args: readonly string[], program: string): Promise<boolean> {
-  const missing = capsuleMissing();
-  const options = missing === undefined ? readOptions(args) : `The chaos campaign cannot run: ${missing}.`;
+  const missing = requires(...CHAOS);
+  const options = missing === false ? readOptions(args) : `The chaos campaign cannot run: ${missing}.`;
   if (typeof options === "string") {
     process.stderr.write(`${options}\n`);
     return false;
@@ -46,7 +48,7 @@ export async function chaos(args: readonly string[], program: string): Promise<b
   const directory = mkdtempSync(join(tmpdir(), "systole-chaos-"));
   try {
     const campaign = fileURLToPath(new URL("./campaign.ts", import.meta.url));
-    return (await runInCapsule(campaign, [JSON.stringify({ ...options, folder: directory, program })])) === 0;
+    return (await runInNamespaces(campaign, [JSON.stringify({ ...options, folder: directory, program })])) === 0;
   } finally {
     if (existsSync(join(directory, TIMELINE_FILE)))
       process.stdout.write(`Logs, stores and the whole story are in ${directory}\n`);

@@ -6,10 +6,11 @@ import { change } from "../../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
-import { LINKS, type Loss, type Networks } from "../../lab/network.ts";
-import type { Machine } from "./machine.ts";
+import type { Container } from "../../lab/machines/container.ts";
+import { LINKS, type Loss, type Network } from "../../lab/network.ts";
+import type { PowerSwitch } from "../../lab/power.ts";
 import type { Fault, FaultKind } from "./plan.ts";
-import type { PowerSwitch } from "./power-switch.ts";
+import { fillDisk, freeDisk } from "./rig.ts";
 import type { Services } from "./services.ts";
 import type { Timeline } from "./story.ts";
 
@@ -20,8 +21,8 @@ const MOVED = ["web", "mail", "files", "store"] as const;
 
 /** Dependencies for injecting faults. */
 export interface FaultDeps {
-  readonly machines: readonly Machine[];
-  readonly networks: Networks;
+  readonly machines: readonly Container[];
+  readonly networks: Network;
   readonly power: PowerSwitch;
   readonly services: Services;
   readonly story: Timeline;
@@ -38,22 +39,22 @@ export class Faults {
   /** The packet losses of each network fault, by machine. */
   readonly #losses = new Map<Fault, ReadonlyMap<number, readonly Loss[]>>();
   /** When to restart a machine's node after its next exit. */
-  readonly #restartMs = new Map<Machine, number>();
+  readonly #restartMs = new Map<Container, number>();
 
   constructor(deps: FaultDeps) {
     this.#deps = deps;
   }
 
   /** Restarts a node whose process has exited, as an init system would. */
-  nodeEnded(machine: Machine): void {
+  nodeEnded(machine: Container): void {
     const afterMs = this.#restartMs.get(machine) ?? RESTART_MS;
     this.#restartMs.delete(machine);
-    setTimeout(() => machine.startNode(), afterMs);
+    setTimeout(() => machine.restartDaemon(), afterMs);
   }
 
   /** Injects a fault, and resolves when it is over. */
   async make(fault: Fault): Promise<void> {
-    const on = this.#deps.machines.filter(({ id }) => fault.on.includes(id));
+    const on = this.#deps.machines.filter(({ node }) => fault.on.includes(node.id));
     const [first] = on;
     switch (fault.kind) {
       case "kill-node":
@@ -62,27 +63,27 @@ export class Faults {
       case "stop-all":
         for (const [at, machine] of on.entries()) {
           this.#restartMs.set(machine, (fault.forMs * (at + 1)) / on.length);
-          machine.signalNode(fault.kind.startsWith("kill") ? "SIGKILL" : "SIGTERM");
+          machine.signal(fault.kind.startsWith("kill") ? "SIGKILL" : "SIGTERM");
         }
         return;
       case "freeze-node":
-        first?.signalNode("SIGSTOP");
+        first?.signal("SIGSTOP");
         await wait(fault.forMs);
-        first?.signalNode("SIGCONT");
+        first?.signal("SIGCONT");
         return;
       case "freeze-machine":
-        first?.signalAll("SIGSTOP");
+        await first?.freeze();
         await wait(fault.forMs);
-        first?.signalAll("SIGCONT");
+        await first?.resume();
         return;
       case "power-cut":
       case "power-cut-all":
         await Promise.all(on.map((machine, at) => this.#cutPower(machine, (fault.forMs * (at + 1)) / on.length)));
         return;
       case "full-disk":
-        first?.fillDisk(true);
+        if (first) fillDisk(first.node);
         await wait(fault.forMs);
-        first?.fillDisk(false);
+        if (first) freeDisk(first.node);
         return;
       case "no-fencing":
         this.#deps.power.fail(true);
@@ -96,7 +97,7 @@ export class Faults {
         return;
       }
       case "kill-process":
-        this.#killOne(first?.processes() ?? [], fault.pick);
+        this.#killOne(first?.pids() ?? [], fault.pick);
         return;
       case "kill-service":
         this.#killOne(
@@ -105,7 +106,7 @@ export class Faults {
         );
         return;
       case "move":
-        await this.#move(MOVED[Math.floor(fault.pick * MOVED.length)] ?? MOVED[0], first?.name ?? "");
+        await this.#move(MOVED[Math.floor(fault.pick * MOVED.length)] ?? MOVED[0], first?.node.name ?? "");
         return;
       default:
         await this.#cutNetwork(fault, fault.kind);
@@ -117,14 +118,14 @@ export class Faults {
     const { machines, networks, power } = this.#deps;
     this.#losses.clear();
     for (const machine of machines) {
-      machine.fillDisk(false);
-      machine.signalAll("SIGCONT");
-      networks.sieve(machine.id, []);
+      freeDisk(machine.node);
+      await machine.resume();
+      networks.sieve(machine.node.id, []);
     }
     await Promise.all(machines.map((machine) => power.boot(machine)));
   }
 
-  async #cutPower(machine: Machine, forMs: number): Promise<void> {
+  async #cutPower(machine: Container, forMs: number): Promise<void> {
     await this.#deps.power.cut(machine);
     await wait(forMs);
     await this.#deps.power.boot(machine);
@@ -145,11 +146,11 @@ export class Faults {
   async #move(resource: string, node: string): Promise<void> {
     const constraint = element("rsc_location", { id: `wish-${resource}`, rsc: resource, node, score: "100" });
     const parent = [{ name: "configuration" }, { name: "constraints" }];
-    for (const { socketPath, name } of this.#deps.machines) {
+    for (const { node: entry } of this.#deps.machines) {
       try {
-        const client = await connectApi(socketPath, { timeoutMs: 500 });
+        const client = await connectApi(entry.socketPath, { timeoutMs: 500 });
         await change(client, [{ edit: "put", parent, element: constraint }], "chaos").finally(() => client.close());
-        this.#deps.story.note("soak", `${resource} is to be on ${node}, by ${name}`);
+        this.#deps.story.note("soak", `${resource} is to be on ${node}, by ${entry.name}`);
         return;
       } catch (error) {
         if (!(error instanceof SystoleError)) throw error;
@@ -167,7 +168,7 @@ export class Faults {
 
   /** The incoming packet losses of each machine. */
   #lossesOf(fault: Fault, kind: FaultKind): ReadonlyMap<number, readonly Loss[]> {
-    const ids = this.#deps.machines.map(({ id }) => id);
+    const ids = this.#deps.machines.map(({ node }) => node.id);
     const [first, second] = fault.on;
     const lost = (from: number, to: number): number => {
       const apart = fault.on.includes(from) !== fault.on.includes(to);
@@ -188,10 +189,10 @@ export class Faults {
 
   #applyLosses(): void {
     const all = [...this.#losses.values()];
-    for (const { id } of this.#deps.machines) {
+    for (const { node } of this.#deps.machines) {
       this.#deps.networks.sieve(
-        id,
-        all.flatMap((losses) => losses.get(id) ?? []),
+        node.id,
+        all.flatMap((losses) => losses.get(node.id) ?? []),
       );
     }
   }

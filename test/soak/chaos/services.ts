@@ -3,7 +3,9 @@
 
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { allPids, type Machine, pidNamespace, readProc } from "./machine.ts";
+import { allPids, procText } from "../../../runtime/os/processes/proc.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
+import type { Container } from "../../lab/machines/container.ts";
 
 /** Services that run once in the cluster; the last two are a group. */
 export const SERVICES = ["web", "mail", "files", "db", "shop"] as const;
@@ -34,10 +36,10 @@ export interface Running {
 export class Services {
   readonly program: string;
   readonly folder: string;
-  readonly #machines: readonly Machine[];
+  readonly #machines: readonly Container[];
   #read = 0;
 
-  constructor(directory: string, machines: readonly Machine[]) {
+  constructor(directory: string, machines: readonly Container[]) {
     this.folder = directory;
     this.#machines = machines;
     this.program = join(directory, "service");
@@ -65,11 +67,10 @@ export class Services {
   /** The running instances. The scan is not atomic, so during a move a service may appear twice or not at all. */
   running(): Running[] {
     const names: ReadonlySet<string> = new Set([...SERVICES, EVERYWHERE]);
-    const spaces = new Map(this.#machines.map((machine) => [machine.space, machine.name]));
     return allPids().flatMap((pid) => {
-      const name = readProc(`${pid}/comm`)?.trim() ?? "";
-      const machine = names.has(name) ? spaces.get(pidNamespace(pid)) : undefined;
-      return machine === undefined ? [] : [{ name, machine, pid }];
+      const name = procText(`${pid}/comm`)?.trim() ?? "";
+      const machine = names.has(name) && this.#machines.find((candidate) => candidate.pids([pid]).length > 0);
+      return machine ? [{ name, machine: machine.node.name, pid }] : [];
     });
   }
 
@@ -80,9 +81,11 @@ export class Services {
       const on = running.filter((one) => one.name === name).map(({ machine }) => machine);
       if (on.length !== 1) return on.length === 0 ? `${name} runs nowhere` : `${name} runs on ${on.join(" and ")}`;
     }
-    const without = this.#machines.find(({ name }) => {
-      return running.filter((one) => one.name === EVERYWHERE && one.machine === name).length !== 1;
-    });
+    const without = this.#machines
+      .map(({ node }) => node)
+      .find(({ name }) => {
+        return running.filter((one) => one.name === EVERYWHERE && one.machine === name).length !== 1;
+      });
     return without === undefined ? undefined : `${EVERYWHERE} does not run once on ${without.name}`;
   }
 }
@@ -100,7 +103,7 @@ const OURS: Agents = { provider: "systole", device: "systole:machine-power" };
 
 /** The cluster's configuration: a fence device, the services, and failures that expire automatically. */
 export function configuration(
-  machines: readonly Machine[],
+  nodes: readonly ClusterNode[],
   services: Services,
   switchFolder: string,
   { provider, device }: Agents = OURS,
@@ -112,7 +115,7 @@ export function configuration(
   const set = Object.entries(options).map(([name, value]) => pair("options", name, value));
   const [web, mail, files, db, shop] = SERVICES;
   return `<configuration><crm_config><cluster_property_set id="options">${set.join("")}${recheck}</cluster_property_set></crm_config>
-<nodes>${machines.map(({ id, name }) => `<node id="${id}" uname="${name}"/>`).join("")}</nodes>
+<nodes>${nodes.map(({ id, name }) => `<node id="${id}" uname="${name}"/>`).join("")}</nodes>
 <resources>
 <primitive id="power" class="stonith" type="${device}"><instance_attributes id="power-p">${pair("power", "folder", switchFolder)}</instance_attributes></primitive>
 ${[web, mail, files].map(service).join("\n")}

@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { eventually } from "../../eventually.ts";
+import type { Client } from "../../lab/client.ts";
 import { FAULTS, type FaultKind } from "./faults.ts";
+import type { Host } from "./host.ts";
 import { forbiddenLosses } from "./losses.ts";
-import type { Machine } from "./machine.ts";
 import type { Observer } from "./observer.ts";
 import type { Rig } from "./rig.ts";
-import type { Writer } from "./writer.ts";
 
 /** The cluster has this long to heal by itself before the operator does what `status` advises. */
 const UNAIDED_MS = 45_000;
@@ -21,11 +21,11 @@ export class Campaign {
   /** Rounds in which replication recovered only after the operator intervened. */
   aided = 0;
   readonly #rig: Rig;
-  readonly #writer: Writer;
+  readonly #writer: Client;
   readonly #observer: Observer;
   readonly #crashesMs: number[] = [];
 
-  constructor(rig: Rig, writer: Writer, observer: Observer) {
+  constructor(rig: Rig, writer: Client, observer: Observer) {
     this.#rig = rig;
     this.#writer = writer;
     this.#observer = observer;
@@ -102,7 +102,7 @@ export class Campaign {
     journal.finding(`${forbidden.length} writes are lost that must not be, acknowledged from ${from} to ${to}`);
   }
 
-  #target(kind: FaultKind, random: Random, isWhole: boolean): Machine | undefined {
+  #target(kind: FaultKind, random: Random, isWhole: boolean): Host | undefined {
     const primary = this.#observer.primary();
     const other = random.pick(this.#rig.machines.filter((machine) => machine !== primary));
     if (kind === "move") return other;

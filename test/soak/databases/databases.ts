@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
 import { numberOption, textOption } from "../../bench/options.ts";
-import { missing } from "../../interop/agent-harness.ts";
-import { recipesMissing } from "../../interop/recipe.ts";
+import { Client } from "../../lab/client.ts";
+import { requires } from "../../lab/requires.ts";
+import { Session } from "../../lab/session.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { Campaign } from "./campaign.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
@@ -15,8 +16,6 @@ import { Journal } from "./journal.ts";
 import { type Database, KINDS, VIRTUAL_IP } from "./kinds.ts";
 import { Observer } from "./observer.ts";
 import { Rig } from "./rig.ts";
-import { Session } from "./session.ts";
-import { Writer } from "./writer.ts";
 
 const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS).join("|")}] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--keep]`;
 const WRITE_TIMEOUT_MS = 3_000;
@@ -38,7 +37,7 @@ export async function databases(options: readonly string[]): Promise<boolean> {
   const faults = textOption(options, "faults")?.split(",") ?? Object.keys(FAULTS);
   if (chosen.length === 0 || !faults.every(isFaultKind)) return refuse(USAGE);
   const programs = Object.fromEntries(chosen.flatMap(([, { programs }]) => Object.entries(programs)));
-  const obstacle = recipesMissing() || missing({ ...programs, nft: "nftables", arping: "iputils-arping" });
+  const obstacle = requires("namespaces", "overlays", { ...programs, nft: "nftables", arping: "iputils-arping" });
   if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
   const minutes = numberOption(options, "minutes", 20);
   const seed = numberOption(options, "seed", 1);
@@ -83,7 +82,9 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
     return undefined;
   }
   const client = [...rig.cluster.enter("client"), ...database.client(VIRTUAL_IP, "application")];
-  const writer = new Writer(database, [new Session(client, WRITE_TIMEOUT_MS)], WRITE_PAUSE_MS);
+  const writer = new Client([new Session(client, WRITE_TIMEOUT_MS).channel(database.write)], {
+    pauseMs: WRITE_PAUSE_MS,
+  });
   const observer = new Observer(rig, writer);
   scope.after(() => Promise.all([writer.stop(), observer.stop()]));
   const campaign = new Campaign(rig, writer, observer);

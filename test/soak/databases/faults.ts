@@ -2,12 +2,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../runtime/sim/random.ts";
-import type { Machine } from "./machine.ts";
+import type { Host } from "./host.ts";
 import type { Rig } from "./rig.ts";
 
 export interface Strike {
   readonly rig: Rig;
-  readonly machine: Machine;
+  readonly machine: Host;
   readonly random: Random;
 }
 

@@ -1,6 +1,6 @@
 // Database-specific parts: the recipe, and the client's reads and writes. Names, addresses and the password come from the recipes.
 
-import type { Session } from "./session.ts";
+import type { Session } from "../../lab/session.ts";
 
 export const VIRTUAL_IP = "192.0.2.10";
 export const POSTGRESQL_BIN = "/usr/lib/postgresql/15/bin";
@@ -32,7 +32,7 @@ export interface Database {
   /** The client program, which reads requests from its input. */
   client(host: string, role: "admin" | "application"): readonly string[];
   /** Whether the write was acknowledged. */
-  write(session: Session, number: number): Promise<boolean>;
+  write(session: Session, number: number): Promise<string | undefined>;
   read(session: Session): Promise<Reading | undefined>;
 }
 
@@ -59,8 +59,8 @@ export const POSTGRESQL: Database = {
     ...[`${POSTGRESQL_BIN}/psql`, "-XAtq", "-v", "ON_ERROR_STOP=1"],
     `host=${host} user=${role === "admin" ? "postgres" : role} password=${PASSWORD} dbname=postgres sslmode=disable gssencmode=disable`,
   ],
-  write: async (session, number) =>
-    (await session.ask(`INSERT INTO writes VALUES (${number}) RETURNING n;`, /^\d+$/)) === `${number}`,
+  write: (session, number) =>
+    session.ask(`INSERT INTO writes VALUES (${number}) RETURNING n;`, new RegExp(`^${number}$`)),
   async read(session) {
     const answer = await session.ask("SELECT pg_is_in_recovery(), coalesce(max(n), 0) FROM writes;", /^[tf]\|\d+$/);
     return answer === undefined ? undefined : { isPrimary: answer.startsWith("f"), newest: Number(answer.slice(2)) };
@@ -82,7 +82,7 @@ const REDIS: Database = {
     list: "ZRANGE writes 0 -1",
   },
   client: (host) => ["redis-cli", "--csv", "--no-auth-warning", "-a", PASSWORD, "-h", host],
-  write: async (session, number) => (await session.ask(`ZADD writes ${number} ${number}`, /^1$/)) !== undefined,
+  write: (session, number) => session.ask(`ZADD writes ${number} ${number}`, /^1$/),
   async read(session) {
     const role = await session.ask("ROLE", /^"(master|slave)"/);
     const newest = role && (await session.ask("ZRANGE writes -1 -1", /^("\d+")?$/));

@@ -1,6 +1,6 @@
 // Finds the lost writes that violate a guarantee of docs/replication.md.
 
-import type { Write } from "./writer.ts";
+import type { Acknowledgement } from "../../lab/client.ts";
 
 /** The agents' default. */
 export const MAX_LAG_MS = 20_000;
@@ -12,11 +12,11 @@ const READ_DELAY_MS = 1_000;
  * `crashesMs`: when a machine failed that may have been the primary.
  */
 export function forbiddenLosses(
-  lost: readonly Write[],
+  lost: readonly Acknowledgement[],
   crashesMs: readonly number[],
   isAsynchronous: boolean,
-): readonly Write[] {
-  const isExcused = ({ atMs }: Write) =>
+): readonly Acknowledgement[] {
+  const isExcused = ({ atMs }: Acknowledgement) =>
     crashesMs.some((crashMs) => crashMs >= atMs - READ_DELAY_MS && crashMs <= atMs + MAX_LAG_MS);
   return isAsynchronous ? lost.filter((write) => !isExcused(write)) : lost;
 }

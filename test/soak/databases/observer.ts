@@ -1,11 +1,11 @@
 // Polls each database server directly, and checks two invariants: never two primaries, and never a green status while replication is broken.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "../../lab/client.ts";
+import { Session } from "../../lab/session.ts";
+import type { Host } from "./host.ts";
 import type { Reading } from "./kinds.ts";
-import type { Machine } from "./machine.ts";
 import type { Rig } from "./rig.ts";
-import { Session } from "./session.ts";
-import type { Writer } from "./writer.ts";
 
 const POLL_MS = 400;
 const ANSWER_MS = 3_000;
@@ -16,7 +16,7 @@ const GREEN_LIMIT_MS = 10_000 + 15_000;
 const STATUS_EVERY_MS = 4_000;
 
 interface Server {
-  readonly machine: Machine;
+  readonly machine: Host;
   readonly session: Session;
   reading: Reading | undefined;
   /** When the reading was requested. */
@@ -30,12 +30,12 @@ export class Observer {
   /** How often `status --check` was run while it had to be red. */
   statusChecks = 0;
   readonly #rig: Rig;
-  readonly #writer: Writer;
+  readonly #writer: Client;
   readonly #servers: readonly Server[];
   readonly #running: Promise<unknown>;
   #isStopped = false;
 
-  constructor(rig: Rig, writer: Writer) {
+  constructor(rig: Rig, writer: Client) {
     this.#rig = rig;
     this.#writer = writer;
     this.#servers = rig.machines.map((machine) => {
@@ -46,7 +46,7 @@ export class Observer {
     this.#running = Promise.all([...this.#servers.map((server) => this.#poll(server)), this.#checkStatus()]);
   }
 
-  primary(): Machine | undefined {
+  primary(): Host | undefined {
     return this.#servers.find(({ reading }) => reading?.isPrimary)?.machine;
   }
 

@@ -1,45 +1,45 @@
 // Three machines that run a database as its recipe says.
 
 import { eventually } from "../../eventually.ts";
-import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { CommandResult } from "../../lab/cluster.ts";
+import type { Cluster, CommandResult } from "../../lab/cluster.ts";
+import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import type { Scope } from "../../scope.ts";
+import { Host } from "./host.ts";
 import type { Journal } from "./journal.ts";
 import { type Database, requestScript, VIRTUAL_IP } from "./kinds.ts";
-import { Machine } from "./machine.ts";
 
 /** Setting it gives the nodes the product's own heartbeat interval too. */
 const DEFAULT_TIMES = { detectionTimeoutMs: 1_000 };
 
 export class Rig {
-  readonly cluster: RecipeCluster;
+  readonly cluster: Cluster;
   readonly database: Database;
   readonly journal: Pick<Journal, "note" | "finding">;
-  readonly machines: readonly Machine[];
+  readonly machines: readonly Host[];
   /** The machines whose replication is cut. */
-  readonly cut = new Set<Machine>();
-  onCrash: (machine: Machine) => void = () => {};
+  readonly cut = new Set<Host>();
+  onCrash: (machine: Host) => void = () => {};
   #commands = 0;
   /** The output of `status --check` without the database. In a container, it warns of missing capabilities. */
   #baseline = "";
 
-  private constructor(cluster: RecipeCluster, database: Database, journal: Rig["journal"]) {
+  private constructor(cluster: Cluster, database: Database, journal: Rig["journal"]) {
     this.cluster = cluster;
     this.database = database;
     this.journal = journal;
     const events = {
       note: (text: string) => journal.note(text),
       failed: (text: string) => journal.finding(text),
-      crashed: (machine: Machine) => this.onCrash(machine),
+      crashed: (machine: Host) => this.onCrash(machine),
     };
-    this.machines = cluster.field.nodes.map((node) => new Machine(cluster, node, database.disk, events));
+    this.machines = cluster.nodes.map((node) => new Host(cluster, node, database.disk, events));
   }
 
   /** Starts the cluster, without the database yet. */
   static async create(scope: Scope, database: Database, journal: Rig["journal"]): Promise<Rig> {
     const rig = new Rig(await recipeCluster(scope, 3, DEFAULT_TIMES), database, journal);
     // It would request the full state of each node after every change.
-    rig.cluster.field.watch.close();
+    rig.cluster.watch.close();
     scope.after(() => Promise.all(rig.machines.map((machine) => machine.retire())));
     return rig;
   }
@@ -49,8 +49,8 @@ export class Rig {
     for (const machine of this.machines) await machine.addDisk();
     this.#baseline = await this.#check();
     this.journal.note(`without the database: ${this.#baseline}`);
-    await this.cluster.follow(this.database.page);
-    await this.cluster.sh(this.cluster.field.node("n1"), this.database.adjust);
+    await followRecipe(this.cluster, this.database.page);
+    await this.cluster.sh(this.cluster.node("n1"), this.database.adjust);
     await eventually(async () => (await this.request(this.database.requests.prepare)).code === 0, "the first write");
   }
 

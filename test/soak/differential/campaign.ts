@@ -1,16 +1,17 @@
-// The differential campaign, inside its capsule: plays the sequences that have no recording yet, and prints a verdict for each.
+// The differential campaign, inside private namespaces: plays the sequences that have no recording yet, and prints a
+// verdict for each.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { numberOption, textOption } from "../../bench/options.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
-import { initCapsule } from "../chaos/capsule.ts";
-import { Lab } from "./lab.ts";
+import { onStopRequest } from "../../lab/namespaces.ts";
 import { type Manager, PACEMAKER, systole } from "./managers.ts";
 import { play } from "./player.ts";
 import { type Recording, Recordings } from "./recording.ts";
 import { drawSequence, type Sequence } from "./sequence.ts";
+import { Stage } from "./stage.ts";
 import { judge, type Verdict } from "./verdict.ts";
 
 const options = process.argv.slice(2);
@@ -19,8 +20,8 @@ const recordings = new Recordings(textOption(options, "recordings") ?? join(dire
 const print = (line: string) => process.stdout.write(`${line}\n`);
 
 async function record(manager: Manager, sequence: Sequence): Promise<Recording> {
-  const lab = new Lab(mkdtempSync(join(directory, `${manager.name}-${sequence.seed}-`)), manager);
-  const recording = await play(sequence, lab);
+  const stage = new Stage(mkdtempSync(join(directory, `${manager.name}-${sequence.seed}-`)), manager);
+  const recording = await play(sequence, stage);
   if (recording.failure === undefined) recordings.save(manager.name, sequence, recording);
   else print(`seed ${sequence.seed}: ${manager.name} failed at ${recording.failure}`);
   return recording;
@@ -49,7 +50,7 @@ function summary(verdicts: readonly Verdict[], playedSteps: number): string {
   return `${figures}. Sequences with known differences: ${classes.join(", ") || "none"}`;
 }
 
-initCapsule(() => process.exit(1));
+onStopRequest(() => process.exit(1));
 const firstSeed = numberOption(options, "seed", 1);
 const sequences = Array.from({ length: numberOption(options, "sequences", 10) }, (_, index) => {
   const sequence = drawSequence(firstSeed + index);

@@ -1,12 +1,13 @@
-// `npm run soak -- differential`: plays seeded sequences against Pacemaker and Systole, and compares what happened. The campaign itself runs in a capsule.
+// `npm run soak -- differential`: plays seeded sequences against Pacemaker and Systole, and compares what happened. The
+// campaign itself runs in private namespaces.
 
 import { fileURLToPath } from "node:url";
-import { missing } from "../../interop/fence-harness.ts";
-import { capsuleMissing, runInCapsule } from "../chaos/capsule.ts";
+import { runInNamespaces } from "../../lab/namespaces.ts";
+import { requires } from "../../lab/requires.ts";
 
 /** Why no sequence can run on this machine, or false. */
 export function differentialMissing(): string | false {
-  return capsuleMissing() ?? missing({ corosync: "corosync", pacemakerd: "pacemaker", pcs: "pcs" });
+  return requires("namespaces", "../shared/lab", { corosync: "corosync", pacemakerd: "pacemaker", pcs: "pcs" });
 }
 
 /** Returns true if every difference is a known one. */
@@ -16,5 +17,5 @@ export async function differential(options: readonly string[]): Promise<boolean>
     process.stderr.write(`The campaign cannot run: ${obstacle}.\n`);
     return false;
   }
-  return (await runInCapsule(fileURLToPath(new URL("campaign.ts", import.meta.url)), options)) === 0;
+  return (await runInNamespaces(fileURLToPath(new URL("campaign.ts", import.meta.url)), options)) === 0;
 }

@@ -8,78 +8,78 @@ import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { childNamed, childrenNamed, element } from "../../../runtime/kernel/cib/element.ts";
 import { eventually } from "../../eventually.ts";
 import { NODES } from "./configuration.ts";
-import type { Lab } from "./lab.ts";
 import { type Call, type Instance, type Observation, parseJournal, type Recording } from "./recording.ts";
 import { type Fault, formatStep, type Sequence, type Step } from "./sequence.ts";
+import type { Stage } from "./stage.ts";
 
 /** A cluster has settled if neither its CIB nor the journal has changed for this time, and it is idle then. */
 const QUIET_MS = 1_000;
 const SETTLE_TIMEOUT_MS = 180_000;
 
-export async function play(sequence: Sequence, lab: Lab): Promise<Recording> {
-  const player = new Player(lab);
+export async function play(sequence: Sequence, stage: Stage): Promise<Recording> {
+  const player = new Player(stage);
   const observations: Observation[] = [];
   let current: Step | undefined;
   try {
-    await lab.up();
+    await stage.up();
     observations.push(await player.configure(sequence));
     for (current of sequence.steps) observations.push(await player.step(current));
     return { observations };
   } catch (error) {
     return { observations, failure: `${formatStep(current)}: ${error instanceof Error ? error.message : error}` };
   } finally {
-    await lab.down();
+    await stage.down();
   }
 }
 
 class Player {
-  readonly #lab: Lab;
+  readonly #stage: Stage;
   readonly #journal: string;
   /** The length of the journal, and the CIB, after the last step. */
   #observed = 0;
   #cib = "";
 
-  constructor(lab: Lab) {
-    this.#lab = lab;
-    this.#journal = join(lab.directory, "journal");
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#journal = join(stage.directory, "journal");
   }
 
   async configure({ sections }: Sequence): Promise<Observation> {
     await this.#settle();
     const nodes = childrenNamed(childNamed(parseXml(this.#cib), "configuration"), "nodes");
     const configuration = element("configuration", {}, [...sections.slice(0, 1), ...nodes, ...sections.slice(1)]);
-    const file = join(this.#lab.directory, "configuration.xml");
+    const file = join(this.#stage.directory, "configuration.xml");
     writeFileSync(file, formatXml(configuration));
-    const { code, stderr } = await this.#run("cibadmin", "--replace", "--scope", "configuration", "--xml-file", file);
-    if (code !== 0) throw new Error(stderr);
+    const { code, err } = await this.#run("cibadmin", "--replace", "--scope", "configuration", "--xml-file", file);
+    if (code !== 0) throw new Error(err);
     return this.#observe();
   }
 
   async step(step: Step): Promise<Observation> {
-    const lab = this.#lab;
+    const stage = this.#stage;
     switch (step.type) {
       case "pcs": {
-        const { code, stdout, stderr } = await this.#run("pcs", ...step.args);
-        return { ...(await this.#observe()), command: { code, output: stdout + stderr } };
+        const { code, out, err } = await this.#run("pcs", ...step.args);
+        return { ...(await this.#observe()), command: { code: code ?? -1, output: out + err } };
       }
       case "fault":
         return this.#fault(step);
       case "power-off":
-        await lab.powerOff(step.node);
-        await eventually(() => lab.isFenced(step.node), `${step.node} is fenced`);
+        await stage.powerOff(step.node);
+        await eventually(() => stage.isFenced(step.node), `${step.node} is fenced`);
         break;
       case "stop-manager":
-        await lab.stopManager(step.node);
+        await stage.stopManager(step.node);
         break;
       case "start-all":
-        await lab.startAll();
+        await stage.startAll();
         break;
     }
     return this.#observe();
   }
 
   #run(...command: readonly string[]) {
-    return this.#lab.on(this.#lab.members[0] ?? "", ...command);
+    return this.#stage.on(this.#stage.members[0] ?? "", ...command);
   }
 
   /** Does nothing if the resource has no such instance. */
@@ -88,7 +88,7 @@ class Player {
     const victim =
       instance === "promoted" ? healthy.find(({ state }) => state === "promoted") : healthy[instance % healthy.length];
     if (victim === undefined) return this.#observe();
-    const file = join(this.#lab.directory, victim.node, resource);
+    const file = join(this.#stage.directory, victim.node, resource);
     if (failing !== undefined) writeFileSync(`${file}.${failing}`, "fail\n");
     // Not truncated first: a monitor would read that as a crash.
     if (damage === "break") writeFileSync(file, `${victim.state} broken\n`, { flag: "r+" });
@@ -107,7 +107,7 @@ class Player {
     await this.#settle();
     const calls = this.#newCalls();
     this.#observed += calls.length;
-    return { calls, instances: this.#instances(), cib: this.#cib, inputs: this.#lab.takeSchedulerInputs() };
+    return { calls, instances: this.#instances(), cib: this.#cib, inputs: this.#stage.takeSchedulerInputs() };
   }
 
   #newCalls(): Call[] {
@@ -116,7 +116,7 @@ class Player {
 
   #instances(): Instance[] {
     return NODES.flatMap((node) => {
-      const directory = join(this.#lab.directory, node);
+      const directory = join(this.#stage.directory, node);
       const resources = existsSync(directory) ? readdirSync(directory).filter((name) => !name.includes(".")) : [];
       return resources
         .map((resource) => ({ node, resource, state: readFileSync(join(directory, resource), "utf8").trim() }))
@@ -125,7 +125,7 @@ class Player {
   }
 
   async #query(): Promise<string> {
-    return (await this.#run("cibadmin", "--query")).stdout;
+    return (await this.#run("cibadmin", "--query")).out;
   }
 
   async #settle(): Promise<void> {
@@ -152,8 +152,8 @@ class Player {
     const joined = states.filter(({ join, crmd }) => join === "member" && crmd === "online");
     const coordinator = joined.find(({ id }) => id === cib.attributes["dc-uuid"])?.["uname"];
     const names = joined.map(({ uname }) => uname).sort();
-    if (coordinator === undefined || names.join() !== this.#lab.members.join()) return false;
-    const { stdout, stderr } = await this.#run("crmadmin", "--status", coordinator);
-    return `${stdout}${stderr}`.includes("S_IDLE");
+    if (coordinator === undefined || names.join() !== this.#stage.members.join()) return false;
+    const { out, err } = await this.#run("crmadmin", "--status", coordinator);
+    return `${out}${err}`.includes("S_IDLE");
   }
 }

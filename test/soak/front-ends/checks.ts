@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { type Lab, NODES } from "../../interop/lab/lab.ts";
+import { NODES, type Testbed } from "../../lab/testbed.ts";
 
 export interface Observation {
-  readonly lab: Lab;
+  readonly lab: Testbed;
   /** Standard output and standard error of the command. */
   readonly output: string;
   readonly startedEpochMs: number;
@@ -30,7 +30,7 @@ export interface Step {
   /** It changes nothing, so it is repeated once if the cluster had not settled. */
   readonly isQuery?: boolean;
   /** Sets the scene. It is not counted. */
-  readonly prepare?: (lab: Lab) => Promise<unknown>;
+  readonly prepare?: (lab: Testbed) => Promise<unknown>;
 }
 
 export interface Chapter {
@@ -53,7 +53,7 @@ export const on = (node: string, step: Step): Step => ({ ...step, on: node });
 
 export const after = (prepare: NonNullable<Step["prepare"]>, step: Step): Step => ({ ...step, prepare });
 
-export const settle = (lab: Lab): Promise<string> => lab.sh("n1", "crm_resource --wait --timeout 180s");
+export const settle = (lab: Testbed): Promise<string> => lab.sh("n1", "crm_resource --wait --timeout 180s");
 
 export const settled = (step: Step): Step => after(settle, step);
 
@@ -83,14 +83,14 @@ export const lacks = (path: string): Check => has(`not(${path})`);
 export const pair = (name: string, value: string): string => `nvpair[@name='${name}' and @value='${value}']`;
 
 /** Of ocf:heartbeat:Dummy and ocf:pacemaker:Stateful, as seen from outside the node. */
-function stateFile(lab: Lab, node: string, resource: string): string | undefined {
+function stateFile(lab: Testbed, node: string, resource: string): string | undefined {
   const root = lab.root(node);
   if (root === undefined) return undefined;
   const paths = [`run/resource-agents/Dummy-${resource}.state`, `run/Stateful-${resource}.state`];
   return paths.map((path) => join(root, path)).find(existsSync);
 }
 
-export const hostsOf = (lab: Lab, resource: string): string[] =>
+export const hostsOf = (lab: Testbed, resource: string): string[] =>
   NODES.filter((node) => stateFile(lab, node, resource) !== undefined);
 
 export const runsOn = (resource: string, ...nodes: readonly string[]): Check =>
@@ -112,7 +112,7 @@ export const together = (one: string, other: string): Check =>
   });
 
 /** Reads each state file. One that a stop has just removed counts as absent. */
-function states<State>(lab: Lab, resource: string, read: (file: string) => State): Map<string, State> {
+function states<State>(lab: Testbed, resource: string, read: (file: string) => State): Map<string, State> {
   const found = new Map<string, State>();
   for (const node of NODES) {
     const file = stateFile(lab, node, resource);
@@ -155,7 +155,7 @@ export const poweredOff = (node: string): Check =>
 export const failCount = (resource: string): string => `//nvpair[starts-with(@name,'fail-count-${resource}#')]`;
 
 /** Kills a Dummy, and waits until its monitor has noticed and it runs again. */
-export const crash = (resource: string) => async (lab: Lab) => {
+export const crash = (resource: string) => async (lab: Testbed) => {
   await settle(lab);
   await lab.sh(hostsOf(lab, resource).join(), `rm /run/resource-agents/Dummy-${resource}.state`);
   await lab.sh("n1", `until cibadmin --query | grep 'name="fail-count-${resource}#'; do sleep 0.2; done`);

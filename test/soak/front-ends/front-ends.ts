@@ -1,7 +1,7 @@
 // `npm run soak -- front-ends`: Debian's pcs, crmsh and ha_cluster_exporter on a live cluster of three nodes, under Systole and under Pacemaker.
 
 import { parseArgs } from "node:util";
-import { Lab, type Manager } from "../../interop/lab/lab.ts";
+import { type Manager, Testbed } from "../../lab/testbed.ts";
 import { withScope } from "../../scope.ts";
 import { ANSIBLE, MONITORING } from "./automation.ts";
 import type { Chapter } from "./checks.ts";
@@ -36,7 +36,7 @@ export async function frontEnds(args: readonly string[]): Promise<boolean> {
 /** Resolves with the number of faults. */
 function judge(manager: Manager, chapters: readonly Chapter[]): Promise<number> {
   return withScope(async (scope) => {
-    const lab = await Lab.start(scope, manager);
+    const lab = await Testbed.start(scope, manager);
     await prepareCluster(lab);
     const figures: string[] = [];
     let faults = 0;

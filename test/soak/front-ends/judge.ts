@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { eventually } from "../../eventually.ts";
-import { type Lab, NODES } from "../../interop/lab/lab.ts";
+import { NODES, type Testbed } from "../../lab/testbed.ts";
 import { type Chapter, type Step, settle } from "./checks.ts";
 
 export interface Verdict {
@@ -21,7 +21,7 @@ const WORK = "/run/judge";
 const errorText = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Adds the fence device, and saves the configuration from which each chapter starts. */
-export async function prepareCluster(lab: Lab): Promise<void> {
+export async function prepareCluster(lab: Testbed): Promise<void> {
   // Corosync's package has this directory, but the lab hides it.
   if (lab.manager === "pacemaker") await lab.sh("n1", "mkdir /etc/corosync/uidgid.d");
   await lab.sh("n1", `cibadmin --create --scope resources --xml-text '${FENCE_DEVICE}'`);
@@ -29,7 +29,7 @@ export async function prepareCluster(lab: Lab): Promise<void> {
 }
 
 /** Leaves the cluster as it found it. `effectTimeoutMs`: how long an effect may lag. */
-export async function* play(lab: Lab, { steps }: Chapter, effectTimeoutMs?: number): AsyncGenerator<Verdict> {
+export async function* play(lab: Testbed, { steps }: Chapter, effectTimeoutMs?: number): AsyncGenerator<Verdict> {
   for (const step of steps) {
     const attempt = () => run(lab, step, effectTimeoutMs);
     const again = async (error: unknown) => {
@@ -48,7 +48,7 @@ export async function* play(lab: Lab, { steps }: Chapter, effectTimeoutMs?: numb
   await settle(lab);
 }
 
-async function run(lab: Lab, step: Step, timeoutMs: number | undefined): Promise<void> {
+async function run(lab: Testbed, step: Step, timeoutMs: number | undefined): Promise<void> {
   const command = (lab.manager === "pacemaker" ? step.withoutSystemd : undefined) ?? step.command;
   const startedEpochMs = Date.now();
   const { code, out, err } = await lab.attempt(step.on ?? "n1", `mkdir -p ${WORK}; cd ${WORK}\n${command}`);

@@ -1,7 +1,7 @@
 // The commands of ClusterLabs' guide "Clusters from Scratch", from its first resource up to DRBD, with the lab's names and addresses.
 
-import type { Lab } from "../../interop/lab/lab.ts";
-import { NODES } from "../../interop/lab/lab.ts";
+import type { Testbed } from "../../lab/testbed.ts";
+import { NODES } from "../../lab/testbed.ts";
 import {
   after,
   atOnce,
@@ -39,7 +39,7 @@ SetHandler server-status
 Require local
 </Location>`;
 
-async function installSite(lab: Lab): Promise<void> {
+async function installSite(lab: Testbed): Promise<void> {
   const script = `mkdir -p /etc/httpd/{conf,html}; echo "Site on $(hostname)" >/etc/httpd/html/index.html
 echo '${APACHE_CONFIGURATION}' >/etc/httpd/conf/httpd.conf`;
   for (const node of NODES) await lab.sh(node, script);
@@ -53,7 +53,7 @@ const servedBy = (node: string): Check =>
   holds("client", `curl --silent --max-time 5 http://${ADDRESS}/ | grep -x 'Site on ${node}'`);
 
 /** The guide has two nodes. Here n3 only votes, and the fence device on n1 makes the first resource start on n2, as it does there. */
-const twoNodes = (lab: Lab) =>
+const twoNodes = (lab: Testbed) =>
   lab.sh(
     "n1",
     "crm_standby --node n3 --update on; crm_resource --move --resource fence --node n1 || true; crm_resource --wait",

@@ -1,9 +1,10 @@
 // Invariants of every scenario, and the statistics of a run.
 
-import { Client } from "./client.ts";
+import type { Client } from "../../lab/client.ts";
 import type { Cluster, Placement } from "./cluster.ts";
 import { DATA_DIRECTORY, LEDGER_FILE } from "./configuration.ts";
 import { type Guest, note, until } from "./lab.ts";
+import { sendRecords } from "./records.ts";
 
 const UNIT_GROUP = "/sys/fs/cgroup/system.slice/systole.service";
 /** Enough to show that the service works, and to have something to lose. */
@@ -35,7 +36,7 @@ export class Checks {
   async whileWriting(work: (placement: Placement, client: Client) => Promise<void>): Promise<void> {
     const placement = await this.#cluster.settled();
     const startedEpochMs = Date.now();
-    const client = new Client(this.#cluster.lab);
+    const client = sendRecords(this.#cluster.lab);
     try {
       await served(client, placement.active);
       await work(placement, client);
@@ -46,11 +47,12 @@ export class Checks {
     await this.#audit(client, startedEpochMs);
   }
 
-  async #audit({ acknowledged, longestGapMs }: Client, startedEpochMs: number): Promise<void> {
+  async #audit(client: Client, startedEpochMs: number): Promise<void> {
+    const { acknowledged } = client;
     const { active } = await this.#cluster.settled();
     const stored = new Set((await active.run(`cat ${LEDGER_FILE}`)).split("\n"));
-    const lost = acknowledged.map(({ record }) => record).filter((record) => !stored.has(record));
-    const gap = `longest gap ${Math.round(longestGapMs / 1000)} s`;
+    const lost = acknowledged.map(({ answer }) => answer.split(" ")[0] ?? "").filter((record) => !stored.has(record));
+    const gap = `longest gap ${Math.round(client.longestGapMs() / 1000)} s`;
     this.expect(`all ${acknowledged.length} acknowledged records are stored (${gap})`, lost.length === 0, lost);
     // A bind mount of the root shows what the file system of the cluster hides.
     const hidden = `unshare --mount sh -c 'mount --bind / /mnt && if [ -e /mnt${LEDGER_FILE} ]; then cat /mnt${LEDGER_FILE}; fi'`;
@@ -94,6 +96,6 @@ export function mainPid(node: Guest, unit: string): Promise<string> {
 /** Waits until this node has acknowledged further records. */
 export async function served({ acknowledged }: Client, { name }: Guest): Promise<void> {
   const before = acknowledged.length;
-  const count = () => acknowledged.slice(before).filter(({ node }) => node === name).length;
+  const count = () => acknowledged.slice(before).filter(({ answer }) => answer.split(" ")[1] === name).length;
   await until(`${name} acknowledges records`, async () => count() >= RECORDS_PER_STEP);
 }

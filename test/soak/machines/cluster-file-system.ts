@@ -1,7 +1,7 @@
 // The scenario `gfs2`: the chapters on DRBD and GFS2 of "Clusters from Scratch", by pcs on the Corosync backend, and then power cuts under two writers.
 
+import type { Client } from "../../lab/client.ts";
 import { type Checks, lines, type Scene, served } from "./checks.ts";
-import type { Client } from "./client.ts";
 import { type Cluster, type Placement, primitives } from "./cluster.ts";
 import { DATA_DIRECTORY, LEDGER_FILE, members, OPERATION_TIMEOUT } from "./configuration.ts";
 import { type Guest, note, until } from "./lab.ts";

@@ -1,6 +1,6 @@
 // Debian guests under qemu, through the `machines` tool next to the project.
 
-import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -58,9 +58,9 @@ export class Lab {
     return execute("env", [`MACHINES_DIR=${this.directory}`, TOOL, ...args], input);
   }
 
-  /** Starts a program on this machine, in the guests' network. */
-  spawnInside(command: readonly string[]): ChildProcessWithoutNullStreams {
-    return spawn(TOOL, ["inside", ...command], { env: { ...process.env, MACHINES_DIR: this.directory } });
+  /** The prefix that runs a program on this machine, in the guests' network. */
+  enter(): readonly string[] {
+    return ["env", `MACHINES_DIR=${this.directory}`, TOOL, "inside"];
   }
 
   hasSaved(name: string): boolean {

@@ -1,13 +1,13 @@
 // `npm run soak -- machines`: tests the Debian package on virtual machines that really boot, while a client writes continuously.
 
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { textOption } from "../../bench/options.ts";
-import { missing } from "../../interop/agent-harness.ts";
+import { requires } from "../../lab/requires.ts";
 import { Checks, type Scene } from "./checks.ts";
 import { Cluster } from "./cluster.ts";
-import { Lab, note, PROJECT, TOOL } from "./lab.ts";
+import { Lab, note, PROJECT } from "./lab.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { offerPackage, prepareBase, prepareImage, prepareRelease } from "./setup.ts";
 
@@ -42,7 +42,7 @@ function refuse(reason: string): false {
 export async function machines(options: readonly string[]): Promise<boolean> {
   const names = textOption(options, "scenarios")?.split(",") ?? Object.keys(SCENARIOS);
   if (!names.every(isName) || options.includes("--help")) return refuse(USAGE);
-  const obstacle = existsSync(TOOL) ? missing(PROGRAMS) : `missing: ${TOOL}`;
+  const obstacle = requires("../shared/lab/machines", PROGRAMS);
   if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
   const lab = new Lab(resolve(textOption(options, "directory") ?? join(tmpdir(), "systole-machines")));
   const installs = names.some(installsBuild);

@@ -1,7 +1,7 @@
 // The scenarios. Each but `install`, `upgrade` and `gfs2` begins with a settled cluster of this build.
 
+import type { Client } from "../../lab/client.ts";
 import { lines, mainPid, type Scene, sandboxGroups, served } from "./checks.ts";
-import type { Client } from "./client.ts";
 import { type Placement, primitives } from "./cluster.ts";
 import { gfs2 } from "./cluster-file-system.ts";
 import {

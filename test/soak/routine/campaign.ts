@@ -1,14 +1,15 @@
-// The routine campaign, inside its capsule. Runs rounds of all routines in random order, then verifies every acknowledged write.
+// The routine campaign, inside private namespaces. Runs rounds of all routines in random order, then verifies every
+// acknowledged write.
 
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
-import type { RecipeCluster } from "../../interop/recipe.ts";
+import type { Client } from "../../lab/client.ts";
+import type { Cluster } from "../../lab/cluster.ts";
+import { onStopRequest } from "../../lab/namespaces.ts";
 import { type Scope, withScope } from "../../scope.ts";
-import { initCapsule } from "../chaos/capsule.ts";
 import { Journal } from "../databases/journal.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
-import type { Writer } from "../databases/writer.ts";
 import { startClients } from "./clients.ts";
 import { Operator } from "./operator.ts";
 import { type Plan, parsePlan } from "./plan.ts";
@@ -30,7 +31,7 @@ async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> 
     journal.round += 1;
     const random = new Random(`routine/${plan.seed}/${journal.round}`);
     for (const routine of random.shuffled(plan.routines)) {
-      await replicating(cluster.field);
+      await replicating(cluster);
       await routine(operator, random);
     }
   } while (performance.now() < endMs);
@@ -44,24 +45,19 @@ async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> 
     `${http.writer.acknowledged.length} HTTP requests served and ${http.writer.failed} failed`,
     `${sql.writer.acknowledged.length} SQL writes acknowledged and ${sql.writer.failed} failed`,
     `${lost} lost`,
-    `longest pause of the writes ${longestPauseMs(sql.writer)} ms`,
+    `longest pause of the writes ${Math.round(sql.writer.longestGapMs())} ms`,
   ].join(", ");
 }
 
-async function countLost({ sh }: RecipeCluster, writer: Writer): Promise<number> {
+async function countLost(cluster: Cluster, writer: Client): Promise<number> {
   await writer.stop();
-  const listed = await sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.list));
+  const listed = await cluster.sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.list));
   const present = new Set(listed.split("\n").map(Number));
   return writer.acknowledged.filter(({ number }) => !present.has(number)).length;
 }
 
-function longestPauseMs({ acknowledged }: Writer): number {
-  const pausesMs = acknowledged.map(({ atMs }, at) => atMs - (acknowledged[at - 1]?.atMs ?? atMs));
-  return Math.round(pausesMs.reduce((longest, one) => Math.max(longest, one), 0));
-}
-
 async function main(plan: Plan): Promise<number> {
-  initCapsule(() => process.kill(process.pid, "SIGTERM"));
+  onStopRequest(() => process.kill(process.pid, "SIGTERM"));
   const journal = new Journal("routine");
   journal.note(`routine, seed ${plan.seed}, logs in ${journal.directory}`);
   const figures = await withScope((scope) => run(scope, plan, journal)).catch((error: unknown) => {

@@ -2,10 +2,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
-import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { ClusterNode } from "../../lab/cluster.ts";
+import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
 import type { Journal } from "../databases/journal.ts";
-import type { Client } from "./clients.ts";
+import type { Workload } from "./clients.ts";
 import { identities, settled } from "./stack.ts";
 import { type Planned, unplanned } from "./verdict.ts";
 
@@ -16,24 +15,24 @@ export class Operator {
   steps = 0;
   /** Actions that the plans have named. */
   planned = 0;
-  readonly #cluster: RecipeCluster;
-  readonly #clients: readonly Client[];
+  readonly #cluster: Cluster;
+  readonly #clients: readonly Workload[];
   readonly #journal: Journal;
   #seenEvents: number;
   #seenErrors: readonly number[];
   #identities: Promise<ReadonlyMap<string, string>>;
 
-  constructor(cluster: RecipeCluster, clients: readonly Client[], journal: Journal) {
+  constructor(cluster: Cluster, clients: readonly Workload[], journal: Journal) {
     this.#cluster = cluster;
     this.#clients = clients;
     this.#journal = journal;
-    this.#seenEvents = cluster.field.watch.events.length;
+    this.#seenEvents = cluster.watch.events.length;
     this.#seenErrors = clients.map(() => 0);
     this.#identities = identities(cluster);
   }
 
   get nodes(): readonly ClusterNode[] {
-    return this.#cluster.field.nodes;
+    return this.#cluster.nodes;
   }
 
   /** A command that has no `--plan`: it may touch nothing. */
@@ -52,9 +51,9 @@ export class Operator {
 
   /** Restarts the node with the program under test while its services keep running. */
   upgrade(node: ClusterNode): Promise<void> {
-    const { field: cluster, sh } = this.#cluster;
+    const cluster = this.#cluster;
     return this.step(`${node.name}: systole stop --keep-services, and a start`, [], async () => {
-      await sh(node, "systole stop --keep-services");
+      await cluster.sh(node, "systole stop --keep-services");
       await cluster.ended(node);
       cluster.start(node);
     });
@@ -67,11 +66,11 @@ export class Operator {
     this.#journal.note(named === "" ? what : `${what} (plan: ${named})`);
     await act();
     await sleep(REACTION_MS);
-    await settled(this.#cluster.field);
+    await settled(this.#cluster);
     await this.#served();
     this.#identities = identities(this.#cluster);
     const after = await this.#identities;
-    const events = this.#cluster.field.watch.events.slice(this.#seenEvents);
+    const events = this.#cluster.watch.events.slice(this.#seenEvents);
     this.#seenEvents += events.length;
     const services = [...new Set([...before.keys(), ...after.keys()])];
     const replaced = services.filter((service) => before.get(service) !== after.get(service));

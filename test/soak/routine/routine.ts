@@ -1,10 +1,10 @@
-// `npm run soak -- routine`: runs every routine command in random order, on a stack with continuous clients. The campaign itself runs in a capsule.
+// `npm run soak -- routine`: runs every routine command in random order, on a stack with continuous clients. The
+// campaign itself runs in private namespaces.
 
 import { fileURLToPath } from "node:url";
-import { missing } from "../../interop/agent-harness.ts";
-import { recipesMissing } from "../../interop/recipe.ts";
+import { runInNamespaces } from "../../lab/namespaces.ts";
+import { requires } from "../../lab/requires.ts";
 import { releaseMissing } from "../../releases.ts";
-import { capsuleMissing, runInCapsule } from "../chaos/capsule.ts";
 import { POSTGRESQL } from "../databases/kinds.ts";
 import { parsePlan, ROUTINE_USAGE } from "./plan.ts";
 
@@ -24,10 +24,11 @@ export async function routine(options: readonly string[]): Promise<boolean> {
     return false;
   }
   const obstacle =
-    capsuleMissing() || recipesMissing() || missing(PROGRAMS) || (plan.fromRelease && releaseMissing("5ee2072"));
+    requires("namespaces", "overlays", { nft: "nftables" }, PROGRAMS) ||
+    (plan.fromRelease && releaseMissing("5ee2072"));
   if (obstacle) {
     process.stderr.write(`The campaign cannot run: ${obstacle}.\n`);
     return false;
   }
-  return (await runInCapsule(fileURLToPath(new URL("campaign.ts", import.meta.url)), options)) === 0;
+  return (await runInNamespaces(fileURLToPath(new URL("campaign.ts", import.meta.url)), options)) === 0;
 }

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
-import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
 import { promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
+import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import { releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
@@ -53,32 +53,32 @@ stat -c 'web-marker %.Y' /run/marker 2>/dev/null
 ip -o -4 address show dev eth0 | sed -n 's|.* ${VIRTUAL_IP}/.*|db-ip up|p; s|.* ${WEB_IP}/.*|web-ip up|p'`;
 
 /** Resolves when everything runs. When the scope ends, the logs of the nodes are copied to `logDirectory`. */
-export async function startStack(scope: Scope, fromRelease: boolean, logDirectory: string): Promise<RecipeCluster> {
+export async function startStack(scope: Scope, fromRelease: boolean, logDirectory: string): Promise<Cluster> {
   const scene = new FilesystemFixture();
   scope.after(() => scene.close());
   scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
   const disk = scene.attach(scene.path("site.img"));
-  const install = (field: Cluster): string => {
-    for (const node of field.nodes) copyFileSync(join(field.directory, "cluster.key"), join(node.directory, KEY_FILE));
+  const install = (cluster: Cluster): string => {
+    for (const node of cluster.nodes)
+      copyFileSync(join(cluster.directory, "cluster.key"), join(node.directory, KEY_FILE));
     return fromRelease ? releaseProgram("5ee2072") : PROGRAM;
   };
   const cluster = await recipeCluster(scope, 3, { keyFile: KEY_FILE }, install);
-  const { field, sh } = cluster;
-  for (const { name, logPath } of field.nodes)
+  for (const { name, logPath } of cluster.nodes)
     scope.after(() => copyFileSync(logPath, join(logDirectory, `${name}.log`)));
-  const first = field.node("n1");
-  for (const node of field.nodes) await sh(node, ON_EVERY_NODE);
+  const first = cluster.node("n1");
+  for (const node of cluster.nodes) await cluster.sh(node, ON_EVERY_NODE);
   // The agent of that release has no such parameter.
-  await cluster.follow(POSTGRESQL.page, (script) =>
+  await followRecipe(cluster, POSTGRESQL.page, (script) =>
     fromRelease ? script.replace("--param synchronous=on", "") : script,
   );
-  await sh(first, webScript(disk));
+  await cluster.sh(first, webScript(disk));
   const parent = [{ name: "configuration" }, { name: "constraints" }];
-  await change(field.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
-  await sh(first, "systole resource start web-disk web-ip web-marker web");
-  await replicating(field);
-  await settled(field);
-  await sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
+  await change(cluster.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
+  await cluster.sh(first, "systole resource start web-disk web-ip web-marker web");
+  await replicating(cluster);
+  await settled(cluster);
+  await cluster.sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
   return cluster;
 }
 
@@ -96,10 +96,10 @@ export async function replicating(cluster: Cluster): Promise<void> {
 }
 
 /** By service: where it runs and as which process, read from the machines and not from the cluster. */
-export async function identities({ field: cluster, sh }: RecipeCluster): Promise<ReadonlyMap<string, string>> {
+export async function identities(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
   for (const node of cluster.nodes) {
-    for (const line of (await sh(node, IDENTITIES)).split("\n").filter(Boolean)) {
+    for (const line of (await cluster.sh(node, IDENTITIES)).split("\n").filter(Boolean)) {
       const [service = "", identity] = line.split(/ +/);
       found.set(service, `${found.get(service) ?? ""}${node.name}:${identity} `);
     }

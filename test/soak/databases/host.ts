@@ -1,8 +1,7 @@
-// A node of a recipe cluster as a machine, with its own disk. It reboots after a power loss or a fence.
+// The life cycle of a database host under overlapping faults: it reboots after a power loss or a fence.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RecipeCluster } from "../../interop/recipe.ts";
-import { type ClusterNode, processesOf } from "../../lab/cluster.ts";
+import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
 import { VIRTUAL_IP } from "./kinds.ts";
 
 const DISK_SIZE = "3g";
@@ -15,20 +14,20 @@ find /run -mindepth 1 -maxdepth 1 ! -name systole-nodes -exec rm -rf {} +
 for user in postgres:postgresql redis:redis; do install -d -o "\${user%:*}" "/run/\${user#*:}" || true; done
 rm -rf /dev/shm/*`;
 
-export interface MachineEvents {
+export interface HostEvents {
   note(text: string): void;
   /** The machine stops working without warning. */
-  crashed(machine: Machine): void;
+  crashed(machine: Host): void;
   /** Its node has exited unexpectedly. */
   failed(text: string): void;
 }
 
-export class Machine {
+export class Host {
   readonly node: ClusterNode;
   /** `stopped`: the machine is on, and its node was asked to stop. */
   state: "on" | "stopped" | "frozen" | "off" = "on";
-  readonly #cluster: RecipeCluster;
-  readonly #events: MachineEvents;
+  readonly #cluster: Cluster;
+  readonly #events: HostEvents;
   readonly #disk: string;
   /** Serializes state changes. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -37,7 +36,7 @@ export class Machine {
   #holds = 0;
   #isRetired = false;
 
-  constructor(cluster: RecipeCluster, node: ClusterNode, disk: string, events: MachineEvents) {
+  constructor(cluster: Cluster, node: ClusterNode, disk: string, events: HostEvents) {
     this.#cluster = cluster;
     this.node = node;
     this.#disk = disk;
@@ -76,16 +75,15 @@ export class Machine {
       if (this.state !== "on") return false;
       this.state = "frozen";
       this.#events.crashed(this);
-      await this.#link("down");
-      await this.#cluster.field.freeze(this.node);
+      this.#cluster.networks?.cable(this.node.id, "service", false);
+      await this.#cluster.freeze(this.node);
       return true;
     });
     await sleep(durationMs);
     await this.#serially(async () => {
       if (this.state !== "frozen" || !hasFrozen) return;
-      const pids = await processesOf(this.#cluster.field, this.node, "");
-      await this.#cluster.attempt("client", `kill -CONT ${pids.join(" ")}`);
-      await this.#link("up");
+      await this.#cluster.machine(this.node).resume();
+      this.#cluster.networks?.cable(this.node.id, "service", true);
       this.state = "on";
     });
   }
@@ -98,7 +96,7 @@ export class Machine {
     const { code, out, err } = await this.#cluster.attempt(this.node, command);
     this.#events.note(`${this.node.name}: ${command}: exit ${code} ${code === 0 ? "" : out + err}`);
     await sleep(pauseMs);
-    const end = await this.#cluster.field.ended(this.node, 1).catch(() => undefined);
+    const end = await this.#cluster.ended(this.node, 1).catch(() => undefined);
     await this.#serially(async () => {
       if (this.state !== "stopped" || starts !== this.#starts) return;
       if (end === undefined) this.state = "on";
@@ -114,7 +112,7 @@ export class Machine {
 
   #watch(): void {
     const starts = this.#starts;
-    void this.#cluster.field.ended(this.node, FOREVER_MS).then(async (end) => {
+    void this.#cluster.ended(this.node, FOREVER_MS).then(async (end) => {
       const isExpected = this.state === "off" || (this.state === "stopped" && end === 0);
       if (isExpected || this.#isRetired || starts !== this.#starts) return;
       if (end === "SIGKILL") this.#events.note(`${this.node.name} was fenced`);
@@ -128,13 +126,12 @@ export class Machine {
     this.state = "off";
     this.#events.crashed(this);
     await this.#cluster.powerOff(this.node);
-    await this.#cluster.field.ended(this.node);
+    await this.#cluster.ended(this.node);
   }
 
   async #boot(): Promise<void> {
     if (this.state !== "off" || this.#holds > 0 || this.#isRetired) return;
     await this.#sh(BOOT);
-    await this.#link("up");
     this.#events.note(`${this.node.name} boots`);
     this.#start();
   }
@@ -142,12 +139,8 @@ export class Machine {
   #start(): void {
     this.#starts += 1;
     this.state = "on";
-    this.#cluster.field.start(this.node);
+    this.#cluster.start(this.node);
     this.#watch();
-  }
-
-  #link(state: "up" | "down"): Promise<string> {
-    return this.#cluster.sh("client", `ip link set lan${this.node.id} ${state}`);
   }
 
   #sh(script: string): Promise<string> {

@@ -1,20 +1,20 @@
-// Power control for the machines, used by fencing and by the campaign's own power cuts. It serves the directory that the fence device machine-power.ts reads
-// and writes. It writes "off" once the machine is confirmed dead, and "on" before it boots.
+// A power switch for containers, which cannot see each other's processes. It serves the directory that the fence device
+// machine-power.ts reads and writes. It writes "off" once a machine is confirmed dead, and "on" before it boots.
 
 import { existsSync, type FSWatcher, mkdirSync, readFileSync, renameSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Machine } from "./machine.ts";
-import type { Timeline } from "./story.ts";
+import type { Container } from "./machines/container.ts";
 
 /** Delay from power-on until the init process starts. */
 const SELF_TEST_MS = 500;
 
 export interface PowerSwitchOptions {
-  readonly folder: string;
-  readonly machines: readonly Machine[];
-  readonly story: Timeline;
+  readonly directory: string;
+  readonly machines: readonly Container[];
+  start(machine: Container): void;
+  note?(text: string): void;
   /** Injected bug: reports "off" without cutting power. */
-  readonly lies: boolean;
+  readonly lies?: boolean;
 }
 
 export class PowerSwitch {
@@ -22,36 +22,37 @@ export class PowerSwitch {
   readonly #watcher: FSWatcher;
   readonly #timers = new Set<NodeJS.Timeout>();
   /** Serializes the operations on each machine. */
-  readonly #last = new Map<Machine, Promise<void>>();
+  readonly #last = new Map<Container, Promise<void>>();
   #closed = false;
   #dead = false;
-  readonly #powers = new Map<Machine, "on" | "off">();
+  readonly #powers = new Map<Container, "on" | "off">();
   /** Machines that fencing asked to power off, in order. */
-  readonly wishes: string[] = [];
+  readonly fenced: string[] = [];
 
   constructor(options: PowerSwitchOptions) {
     this.#options = options;
-    mkdirSync(options.folder, { recursive: true });
+    mkdirSync(options.directory, { recursive: true });
     for (const machine of options.machines) this.#show(machine, "off");
-    this.#watcher = watch(options.folder, (_, file) => this.#request(file ?? ""));
+    this.#watcher = watch(options.directory, (_, file) => this.#request(file ?? ""));
   }
 
   /** Cuts the power of a machine. Resolves when none of its processes is left. */
-  cut(machine: Machine): Promise<void> {
+  cut(machine: Container): Promise<void> {
     return this.#next(machine, async () => {
-      await machine.cut();
+      await machine.powerOff();
       this.#show(machine, "off");
-      this.#options.story.note("power", `${machine.name} is off`);
+      this.#options.note?.(`${machine.node.name} is off`);
     });
   }
 
   /** Powers a machine on. Resolves when it has booted. */
-  boot(machine: Machine): Promise<void> {
+  boot(machine: Container): Promise<void> {
     return this.#next(machine, async () => {
-      if (machine.on || this.#closed) return;
+      if (machine.isRunning || this.#closed) return;
       this.#show(machine, "on");
-      this.#options.story.note("power", `${machine.name} is on`);
-      await machine.boot();
+      this.#options.note?.(`${machine.node.name} is on`);
+      this.#options.start(machine);
+      await machine.booted;
     });
   }
 
@@ -70,12 +71,12 @@ export class PowerSwitch {
   }
 
   #request(file: string): void {
-    const machine = this.#options.machines.find(({ name }) => file === `${name}.wish`);
-    const path = join(this.#options.folder, file);
+    const machine = this.#options.machines.find(({ node }) => file === `${node.name}.wish`);
+    const path = join(this.#options.directory, file);
     if (this.#dead || machine === undefined || !existsSync(path)) return;
     const [want = "", by = ""] = readFileSync(path, "utf8").trim().split(" ");
-    this.#options.story.note("power", `${by} wants ${machine.name} ${want}`);
-    if (want === "off") this.wishes.push(machine.name);
+    this.#options.note?.(`${by} wants ${machine.node.name} ${want}`);
+    if (want === "off") this.fenced.push(machine.node.name);
     if (want === "off" && this.#options.lies) this.#show(machine, "off");
     else if (want === "off") void this.cut(machine);
     else if (want === "on") {
@@ -87,14 +88,14 @@ export class PowerSwitch {
     }
   }
 
-  #next(machine: Machine, act: () => Promise<void>): Promise<void> {
+  #next(machine: Container, act: () => Promise<void>): Promise<void> {
     const done = (this.#last.get(machine) ?? Promise.resolve()).then(act);
     this.#last.set(machine, done);
     return done;
   }
 
-  #show(machine: Machine, power: "on" | "off"): void {
-    const path = join(this.#options.folder, `${machine.name}.power`);
+  #show(machine: Container, power: "on" | "off"): void {
+    const path = join(this.#options.directory, `${machine.node.name}.power`);
     this.#powers.set(machine, power);
     if (this.#dead) {
       rmSync(path, { force: true });

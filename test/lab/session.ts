@@ -1,8 +1,9 @@
-// A persistent database connection through the command-line client: one line in, one line out.
+// A persistent connection through a command-line client, which can run on any machine: one line in, one line out.
 
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
+import type { Channel } from "./client.ts";
 
 export class Session {
   readonly #command: readonly string[];
@@ -15,7 +16,12 @@ export class Session {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** One request at a time. Without the expected response it closes the connection, and the next request opens a new one. */
+  /** This session as the channel of a `Client`. */
+  channel(request: (session: Session, number: number) => Promise<string | undefined>): Channel {
+    return { request: (number) => request(this, number), close: () => this.close() };
+  }
+
+  /** One request at a time. Any other than the expected response closes the connection; the next request reopens it. */
   async ask(request: string, expected: RegExp): Promise<string | undefined> {
     this.#child ??= this.#connect();
     const timer = setTimeout(() => this.#onAnswer(undefined), this.#timeoutMs);

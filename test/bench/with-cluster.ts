@@ -26,8 +26,7 @@ export async function withCluster<Result>(
   const ends: (() => unknown)[] = [];
   try {
     const cluster = await Cluster.create({ after: (end) => ends.push(end) }, options);
-    for (const node of cluster.nodes) cluster.start(node);
-    await cluster.together(...cluster.nodes);
+    await cluster.startAll();
     const coordinator = cluster.watch.reports()[0]?.report.standing?.coordinator;
     // It would request the full state of each node after every change.
     cluster.watch.close();

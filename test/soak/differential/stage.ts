@@ -1,6 +1,6 @@
-// Three machines in namespaces (../shared/lab/real-cluster), with the recording agents, a power switch, and either cluster manager.
+// The stage on which a sequence is played: a testbed with the recording agents and either cluster manager.
 
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import {
   closeSync,
   cpSync,
@@ -15,39 +15,20 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "../../eventually.ts";
-import { LAB } from "../../interop/fence-harness.ts";
+import { attempt, type CommandResult } from "../../lab/command.ts";
+import { Testbed } from "../../lab/testbed.ts";
 import { NODES } from "./configuration.ts";
 import { DETECTION_MS, type Manager } from "./managers.ts";
 
-const COMMAND_TIMEOUT_MS = 180_000;
 const SWITCH_POLL_MS = 100;
 const PATH = "/usr/sbin:/usr/bin:/sbin:/bin";
 
-export interface Outcome {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function run(program: string, args: readonly string[], env: Readonly<Record<string, string>>): Promise<Outcome> {
-  // In a session of its own, as on a real machine. The kernel shares CPU time by session, so labs would otherwise wait for each other.
-  return new Promise((resolve) => {
-    execFile(
-      "setsid",
-      [program, ...args],
-      { env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 24 },
-      (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : typeof error.code === "number" ? error.code : -1, stdout, stderr }),
-    );
-  });
-}
-
-export class Lab {
+export class Stage {
   /** /run/lab on each node. */
   readonly directory: string;
   readonly #manager: Manager;
-  /** The process id of the init of each node that has power. */
-  readonly #powered = new Map<string, string>();
+  readonly #testbed: Testbed;
+  readonly #powered = new Set<string>();
   readonly #daemons = new Map<string, ChildProcess>();
   readonly #takenInputs = new Set<string>();
   #switch: NodeJS.Timeout | undefined;
@@ -55,6 +36,7 @@ export class Lab {
   constructor(directory: string, manager: Manager) {
     this.directory = directory;
     this.#manager = manager;
+    this.#testbed = new Testbed("pacemaker", directory);
   }
 
   /** The nodes whose manager was started, and was neither stopped nor powered off. */
@@ -64,14 +46,13 @@ export class Lab {
 
   async up(): Promise<void> {
     const { directory } = this;
-    mkdirSync(directory, { recursive: true });
     cpSync(join(import.meta.dirname, "recorder.sh"), join(directory, "agents/lab/recorder"));
     cpSync(join(import.meta.dirname, "fence-recorder.sh"), join(directory, "fence_recorder"));
     writeFileSync(join(directory, "journal"), "");
     this.#manager.prepare(directory);
     // udpu takes much less CPU time than knet.
     const corosync = ["--transport", "udpu", "--token", `${DETECTION_MS}`, "--token-coefficient", "0"];
-    await this.#machines("up", "3", "--no-pacemaker", ...corosync);
+    await this.#testbed.control("up", "3", "--no-pacemaker", ...corosync);
     for (const node of NODES) await this.#install(node);
     for (const node of NODES) this.#startManager(node);
     this.#switch = setInterval(() => void this.#serveFences(), SWITCH_POLL_MS);
@@ -81,17 +62,17 @@ export class Lab {
   async down(): Promise<void> {
     clearInterval(this.#switch);
     for (const node of NODES) await this.powerOff(node);
-    const hub = join(this.directory, "machines/hub/pid");
-    if (existsSync(hub)) process.kill(Number(readFileSync(hub, "utf8")), "SIGKILL");
+    const hub = this.#testbed.pid("hub");
+    if (hub) process.kill(Number(hub), "SIGKILL");
   }
 
-  on(node: string, ...command: readonly string[]): Promise<Outcome> {
-    return run("nsenter", [...this.#enter(node), ...command], { PATH, LC_ALL: "C.UTF-8" });
+  on(node: string, ...command: readonly string[]): Promise<CommandResult> {
+    return attempt([...this.#testbed.login(node), ...command], { env: { PATH, LC_ALL: "C.UTF-8" }, detached: true });
   }
 
   async powerOff(node: string): Promise<void> {
     this.#daemons.delete(node);
-    if (this.#powered.delete(node)) await this.#machines("kill", node);
+    if (this.#powered.delete(node)) await this.#testbed.control("kill", node);
     rmSync(join(this.directory, node), { recursive: true, force: true });
   }
 
@@ -110,7 +91,7 @@ export class Lab {
     for (const node of NODES) {
       if (!this.#powered.has(node)) {
         rmSync(join(this.directory, `${node}.off`), { force: true });
-        await this.#machines("start", node);
+        await this.#testbed.control("start", node);
         await this.#install(node);
       }
       if (!this.#daemons.has(node)) this.#startManager(node);
@@ -120,7 +101,7 @@ export class Lab {
   /** Those that Pacemaker has saved since the last call. */
   takeSchedulerInputs(): string[] {
     const files = NODES.flatMap((node) => {
-      const directory = join(this.directory, "machines", node, "pacemaker/pengine");
+      const directory = this.#testbed.path(node, "pacemaker/pengine");
       return readdirSync(directory).map((name) => join(directory, name));
     });
     const fresh = files.filter((file) => file.endsWith(".bz2") && !this.#takenInputs.has(file));
@@ -128,18 +109,8 @@ export class Lab {
     return fresh.sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs).map((file) => readFileSync(file, "base64"));
   }
 
-  #enter(node: string): string[] {
-    return ["--target", this.#powered.get(node) ?? "off", "-m", "-u", "-i", "-n", "-p", "--wd=/", "--"];
-  }
-
-  async #machines(...args: readonly string[]): Promise<void> {
-    const env = { PATH: `${this.directory}/bin:${PATH}`, LAB_DIR: join(this.directory, "machines") };
-    const { code, stderr } = await run(join(LAB, "real-cluster"), args, env);
-    if (code !== 0) throw new Error(`real-cluster ${args.join(" ")}: ${stderr}`);
-  }
-
   async #install(node: string): Promise<void> {
-    this.#powered.set(node, readFileSync(join(this.directory, "machines", node, "pid"), "utf8").trim());
+    this.#powered.add(node);
     mkdirSync(join(this.directory, node));
     const commands = [
       `ln -s '${this.directory}' /run/lab`,
@@ -147,18 +118,14 @@ export class Lab {
       "cp /run/lab/fence_recorder /usr/sbin",
       this.#manager.install,
     ];
-    const { code, stderr } = await this.on(node, "sh", "-ec", commands.join("\n"));
-    if (code !== 0) throw new Error(`The installation on ${node} failed: ${stderr}`);
+    await this.#testbed.sh(node, commands.join("\n"));
   }
 
   #startManager(node: string): void {
     const log = openSync(join(this.directory, `${node}.log`), "a");
     const command = ["sh", "-c", `echo $$ >/run/manager.pid; exec ${this.#manager.daemon}`];
-    const daemon = spawn("nsenter", [...this.#enter(node), ...command], {
-      env: { PATH },
-      detached: true,
-      stdio: ["ignore", log, log],
-    });
+    const [program = "", ...words] = [...this.#testbed.login(node), ...command];
+    const daemon = spawn(program, words, { env: { PATH }, detached: true, stdio: ["ignore", log, log] });
     closeSync(log);
     this.#daemons.set(node, daemon);
   }

@@ -1,11 +1,11 @@
-// Fences the machines of the chaos campaign. The power switch is a folder that is served from outside of them (power-switch.ts): a wish is
-// written into it, and what is read is what was seen there: "off" when no process of the machine is left.
+// The fence device of the power switch (power.ts). It writes a request into the switch's directory, and reads the
+// state.
 
 import { AgentError, defineFenceDevice, Type } from "systole/sdk";
 
 export default defineFenceDevice({
   name: "machine-power",
-  summary: "Switches a machine of the chaos campaign",
+  summary: "Switches a machine of the lab",
   parameters: Type.Object({ folder: Type.String({ description: "Folder of the power switch" }) }),
   permissions: { read: ["{folder}/*.power"], write: ["{folder}/*.wish"] },
   timeouts: { power: "5s", setPower: "10s" },

@@ -1,0 +1,41 @@
+// The cluster of the chaos campaign: containers with default timeouts, a small disk each, and the lab's fence device.
+
+import { spawnSync } from "node:child_process";
+import { mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { Cluster, type ClusterNode } from "../../lab/cluster.ts";
+import { runSync } from "../../lab/command.ts";
+import { type Container, containers } from "../../lab/machines/container.ts";
+import type { Requirement } from "../../lab/requires.ts";
+
+export const CHAOS: readonly Requirement[] = [
+  "namespaces",
+  { nft: "nftables", flock: "util-linux", hostname: "hostname" },
+];
+
+export const diskOf = (node: ClusterNode): string => join(node.directory, "disk");
+
+/** Starts no node. Call it in private namespaces, whose end is the only cleanup. */
+export async function createRig(directory: string, program: string, nodes: number): Promise<Cluster<Container>> {
+  const options = { directory, nodes, networks: true, machines: containers, defaultTimeouts: true };
+  const cluster = await Cluster.create({ after: () => {} }, options);
+  const plugin = join(directory, "machine-power.mjs");
+  const source = join(import.meta.dirname, "../../lab/machine-power.ts");
+  runSync([process.execPath, program, "plugin", "bundle", source, plugin]);
+
+  for (const node of cluster.nodes) {
+    mkdirSync(diskOf(node));
+    runSync(["mount", "-t", "tmpfs", "-o", "size=48m,mode=700", "disk", diskOf(node)]);
+    cluster.configure(node, { plugins: [plugin], stateDirectory: join(diskOf(node), "state") });
+  }
+  return cluster;
+}
+
+export function fillDisk(node: ClusterNode): void {
+  // It ends with ENOSPC.
+  spawnSync("dd", ["if=/dev/zero", `of=${diskOf(node)}/full`, "bs=1M", "count=48"]);
+}
+
+export function freeDisk(node: ClusterNode): void {
+  rmSync(join(diskOf(node), "full"), { force: true });
+}
