@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, type ClusterOptions, configuration, processesOf } from "../lab/cluster.ts";
 import type { Machines } from "../lab/machine.ts";
 import { SYSTEMD, type SystemdMachine, systemdMachines, UNIT } from "../lab/machines/systemd.ts";
@@ -57,7 +58,7 @@ test("systemd receives a node's readiness and status", { skip }, async (t) => {
   assert.equal(show(one, "ActiveState"), "active");
   assert.deepEqual([show(three, "ActiveState"), show(three, "StatusText")], ["active", ""]);
   cluster.machine(one).run("systemctl", "reload", "systole");
-  assert.match(cluster.log(one), /SIGHUP: the log file/);
+  await eventually(() => cluster.log(one).includes("SIGHUP: the log file"), "the node receives the reload");
   await waitForStatus(one, "member, 3 of 3 nodes, quorum");
   assert.equal(show(one, "ActiveState"), "active");
 
