@@ -1,7 +1,7 @@
 // Tests the cluster's locked plugins on one node with real processes: which ones run, why others do not, and updates without a gap.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -63,6 +63,7 @@ interface Node {
   offer(bytes: Uint8Array): Promise<PluginOffer>;
   monitor(): Promise<AgentOutcome>;
   readonly file: string;
+  readonly stateDirectory: string;
 }
 
 let calls = 0;
@@ -98,6 +99,7 @@ function start(
     events,
     cib: EMPTY,
     file,
+    stateDirectory,
     async change(result) {
       assert.ok(!("refused" in result), JSON.stringify(result));
       const edited = applyEdits(node.cib, result.edits);
@@ -137,6 +139,14 @@ const RUNNING: AgentOutcome = { outcome: "state", state: "running" };
 async function whichRuns({ host }: Node): Promise<string> {
   const [found] = await host.describe("lamp");
   return found?.summary ?? "none";
+}
+
+/** Only the monitor of the second version writes this value. */
+function hasStateOfSecond({ stateDirectory }: Node): boolean {
+  const files = readdirSync(stateDirectory, { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith("lamp1.json"),
+  );
+  return files.some((file) => readFileSync(join(stateDirectory, file), "utf8").includes("by second"));
 }
 
 async function add(node: Node, text = FIRST): Promise<PluginVersion> {
@@ -189,7 +199,7 @@ test("an update and a rollback take over without a gap", async (t) => {
   })();
   await update(node, SECOND, "second.ts");
   await eventually(async () => (await whichRuns(node)) === "second", "the second version runs");
-  assert.ok(!existsSync(join(directory, "nothing")));
+  await eventually(() => hasStateOfSecond(node), "the second version has served a monitor");
   await node.change(rollbackPluginEdits(node.cib, "lamp"));
   await eventually(async () => (await whichRuns(node)) === "first", "the first version runs again");
   over = true;
