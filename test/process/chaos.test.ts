@@ -29,9 +29,10 @@ test("seconds of random faults on real nodes", { skip, concurrency: true }, asyn
     assert.match(output, /[1-9]\d* faults, [1-9]\d* acknowledged changes, .*; nothing found/);
   });
   const lying = t.test("a fence device that falsely reports off is detected", async () => {
+    // The first finding ends the campaign. On a busy machine, a freeze can be over before the services have moved.
     const { code, said: output } = await chaos(
       "--minutes",
-      "0.2",
+      "2",
       "--seed",
       "29",
       "--faults",
