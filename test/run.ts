@@ -1,98 +1,66 @@
-// The test runner: `run.ts SUITE [WORD...] [--rewrite]`. suites.ts defines the suites, words select files by a part of their path, and
-// --rewrite updates the golden texts. At the end it lists the slowest files and the reason of each skipped test.
-//
-// With SYSTOLE_REQUIRE_ALL=1 (as .ci/run sets it) a skipped test fails the run, unless no installation could help:
-// its reason then begins with "not on this kernel: ".
+// The test runner: `run.ts SUITE [WORD...] [--rewrite]`. runner/suites.ts defines the suites, words select files by a
+// part of their path, and --rewrite updates the golden texts. See docs/internals/tests.md.
 
-import { rmSync } from "node:fs";
-import { availableParallelism } from "node:os";
-import { dirname, join, relative } from "node:path";
-import { run } from "node:test";
-import { spec } from "node:test/reporters";
-import { bundleTests } from "./bundle.ts";
-import { LEFT_TO_FULL_RUN } from "./runs.ts";
-import { SUITES, TEST_DIRECTORY, testFiles } from "./suites.ts";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { bundleJobs } from "./runner/bundle.ts";
+import { type Job, jobsOf } from "./runner/jobs.ts";
+import { runPool } from "./runner/pool.ts";
+import { jobText, summarize, timesTable } from "./runner/report.ts";
+import { type JobResult, runJob } from "./runner/run-job.ts";
+import { ROOT, SUITES, testFiles } from "./runner/suites.ts";
 
-const ROOT = dirname(TEST_DIRECTORY);
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** Concurrent files per core. Many files mostly wait; but at 2, their real-time nodes starve other tests into timeouts. */
-const FILES_PER_CORE = 1.5;
-
-/** A file that runs longer is stuck, even on a busy machine. */
-const FILE_TIMEOUT_MS = 1_500_000;
-
-const SLOWEST_SHOWN = 10;
-
-/** Prefix of the skip reason of a test that needs another kernel, or other boot options. */
-const KERNEL = "not on this kernel: ";
-
-interface Skipped {
-  readonly name: string;
-  readonly file: string;
-  readonly reason: string;
-}
-
-const [suiteName = "all", ...words] = process.argv.slice(2);
-const suite = new Map(Object.entries(SUITES)).get(suiteName);
-if (suite === undefined) {
-  process.stderr.write(`There is no suite called ${suiteName}; choose one of ${Object.keys(SUITES).join(", ")}.\n`);
+function refuse(text: string): never {
+  process.stderr.write(`${text}\n`);
   process.exit(2);
 }
-if (words.includes("--rewrite")) process.env["SYSTOLE_GOLDEN_REWRITE"] = "1";
-process.env["SYSTOLE_TEST_QUICK"] = suite.quick ? "1" : "0";
-const parts = words.filter((word) => word !== "--rewrite");
+
+const [suiteName = "all", ...args] = process.argv.slice(2);
+const suite = new Map(Object.entries(SUITES)).get(suiteName);
+if (suite === undefined) refuse(`There is no suite "${suiteName}". Choose one of ${Object.keys(SUITES).join(", ")}.`);
+
+const words = args.filter((word) => word !== "--rewrite");
 const files = testFiles()
-  .filter((file) => suite.includes(file) && (parts.length === 0 || parts.some((part) => file.includes(part))))
-  .map((file) => join(TEST_DIRECTORY, file));
+  .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
+  .filter(suite.includes);
+if (files.length === 0) refuse(`No file of the suite "${suiteName}" has ${words.join(" or ")} in its path.`);
 
-const skipped: Skipped[] = [];
-const durationsMs = new Map<string, number>();
-let failed = 0;
-let passed = 0;
-let leftOut = 0;
+const bundleDirectory = join(ROOT, `dist.tests.${process.pid}`);
+const resultsDirectory = join(ROOT, "test-results", suiteName);
+rmSync(resultsDirectory, { recursive: true, force: true });
+mkdirSync(bundleDirectory, { recursive: true });
+process.once("exit", () => rmSync(bundleDirectory, { recursive: true, force: true, maxRetries: 3 }));
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
 
-const directory = join(ROOT, `dist.tests.${process.pid}`);
-process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
-const bundles = await bundleTests(files, ROOT, directory);
-// Child processes of the runner inherit these; bundles need no loader.
-process.execArgv = ["--enable-source-maps"];
+if (args.includes("--rewrite")) process.env["SYSTOLE_GOLDEN_REWRITE"] = "1";
+process.env["SYSTOLE_TEST_QUICK"] = suite.quick ? "1" : "0";
 
-/** The test file of a bundle, or of a location in a source. */
-const testFileOf = (path = ""): string => relative(ROOT, bundles.get(path) ?? path);
+const jobs = jobsOf(files);
+print(`Running ${files.length} test files in ${jobs.length} processes on Node.js ${process.versions.node}`);
+const programs = await bundleJobs(jobs, bundleDirectory);
 
-const concurrency = Math.ceil(FILES_PER_CORE * availableParallelism());
-const stream = run({ files: [...bundles.keys()], concurrency, timeout: FILE_TIMEOUT_MS });
-stream.on("test:pass", (data) => {
-  if (data.skip === LEFT_TO_FULL_RUN) {
-    leftOut += 1;
-  } else if (data.skip !== undefined) {
-    const reason = typeof data.skip === "string" ? data.skip : "no reason given";
-    skipped.push({ name: data.name, file: testFileOf(data.file), reason });
-  } else if (data.details.type !== "suite") {
-    passed += 1;
-  }
-});
-stream.on("test:fail", () => {
-  failed += 1;
-});
-stream.on("test:complete", ({ name, details }) => {
-  if (bundles.has(name)) durationsMs.set(testFileOf(name), details.duration_ms);
-});
-stream.compose(new spec()).pipe(process.stdout);
-stream.on("end", () => process.once("beforeExit", summarize));
+const results: JobResult[] = [];
+const timesFile = join(resultsDirectory, "times.tsv");
 
-function summarize(): void {
-  const print = (line: string): void => void process.stdout.write(`${line}\n`);
-  print("\nSlowest files:");
-  for (const [file, durationMs] of [...durationsMs].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))
-    print(`${(durationMs / 1_000).toFixed(1).padStart(7)} s  ${file}`);
-  print("");
-  for (const { name, file, reason } of skipped) print(`skipped: ${name} (${file}): ${reason}`);
-  const missing = skipped.filter(({ reason }) => !reason.startsWith(KERNEL));
-  const refused = process.env["SYSTOLE_REQUIRE_ALL"] === "1" ? missing.length : 0;
-  if (refused > 0) print("Nothing may be skipped here (SYSTOLE_REQUIRE_ALL=1): install what is missing, named above.");
-  if (leftOut > 0) print(`${leftOut} tests of these files are ${LEFT_TO_FULL_RUN}.`);
-  print(`${passed} passed, ${failed} failed, ${skipped.length} skipped in ${Math.round(process.uptime())} s`);
-  process.exitCode = failed + refused > 0 || passed === 0 ? 1 : 0;
+async function runAndReport(job: Job): Promise<void> {
+  const result = await runJob(job, programs.get(job) ?? "", resultsDirectory);
+  results.push(result);
+
+  const done = results.reduce((sum, { job }) => sum + job.files.length, 0);
+  print(`${`${done}/${files.length}`.padStart(7)} ${jobText(result)}`);
+  writeFileSync(timesFile, timesTable(results));
 }
+
+const ordinaryJobs = jobs.filter(({ realTime }) => !realTime);
+await runPool(ordinaryJobs, runAndReport);
+for (const job of jobs.filter(({ realTime }) => realTime)) await runAndReport(job);
+
+const records = results.flatMap((result) => result.records);
+const { text, ok } = summarize(records, {
+  requireAll: process.env["SYSTOLE_REQUIRE_ALL"] === "1",
+  hasShared: existsSync(join(ROOT, "../shared")),
+});
+print(`\nThe run took ${Math.round(process.uptime())} s; all times are in ${relative(".", timesFile)}.\n${text}`);
+process.exitCode = ok ? 0 : 1;

@@ -3,16 +3,18 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-export const TEST_DIRECTORY = import.meta.dirname;
+export const TEST_DIRECTORY = dirname(import.meta.dirname);
+export const ROOT = dirname(TEST_DIRECTORY);
 
-/** In the order in which they start: the slow ones first, so that none of them runs alone at the end. */
-const DIRECTORIES = ["process/", "interop/", "sim/", "conformance/", "golden/", "property/", "unit/", "docs/"];
+/** They start nodes, sandboxes and other real programs. */
+export const SYSTEM = ["process/", "interop/", "lab/", "conformance/sandbox/"];
+
+export const REAL_TIME = ["real-time/"];
 
 /** Left out of `npm test`: these are slow, or need root, Debian's programs or ../shared. */
 const SLOW = [
-  "process/",
-  "interop/",
-  "conformance/sandbox/",
+  ...SYSTEM,
+  ...REAL_TIME,
   "conformance/templates.test.ts",
   "conformance/from-ocf.test.ts",
   "conformance/planted.test.ts",
@@ -29,7 +31,8 @@ const SMOKE = ["process/demo.test.ts", "process/readme.test.ts"];
 const DATED = ["process/os/log", "process/plugin-host/trust/signature", "golden/", "unit/", "docs/"];
 const TIMELESS = ["golden/kernel/", "unit/kernel/", "unit/model/", "unit/services/"];
 
-const isIn = (file: string, prefixes: readonly string[]): boolean => prefixes.some((prefix) => file.startsWith(prefix));
+export const isIn = (file: string, prefixes: readonly string[]): boolean =>
+  prefixes.some((prefix) => file.startsWith(prefix));
 const isQuick = (file: string): boolean => isIn(file, SMOKE) || !isIn(file, SLOW);
 
 export interface Suite {
@@ -43,20 +46,19 @@ export const SUITES = {
   quick: { includes: isQuick, quick: true },
   /** `npm run test:all` */
   all: { includes: () => true, quick: false },
-  /** The tests that `quick` leaves out. A property that has run there is not repeated with more runs. */
-  rest: { includes: (file) => !isQuick(file) || hasSlowTests(file), quick: false },
+  /** The tests that `quick` and `real-time` leave out. A property that has run there is not repeated with more runs. */
+  system: { includes: (file) => !isIn(file, REAL_TIME) && (!isQuick(file) || hasSlowTests(file)), quick: false },
+  "real-time": { includes: (file) => isIn(file, REAL_TIME), quick: false },
   golden: { includes: (file) => isIn(file, ["golden/", "docs/"]), quick: false },
   /** CI repeats these on another day, in another time zone, and on the Node.js release that the package ships. */
   dated: { includes: (file) => isIn(file, DATED) && !isIn(file, TIMELESS), quick: true },
 } as const satisfies Record<string, Suite>;
 
-/** Every test file, wherever below test/ it is. */
+/** Every test file, except the conventions, which `npm run check` tests. */
 export function testFiles(): string[] {
-  const rank = (file: string): number => DIRECTORIES.findIndex((directory) => file.startsWith(directory));
   return readdirSync(TEST_DIRECTORY, { recursive: true, encoding: "utf8" })
-    .filter((file) => file.endsWith(".test.ts") && !file.includes("node_modules"))
-    .sort()
-    .sort((a, b) => rank(a) - rank(b));
+    .filter((file) => file.endsWith(".test.ts") && !file.includes("node_modules") && file !== "tidy.test.ts")
+    .sort();
 }
 
 /** Whether a test file, or a module that it imports, leaves tests out of a quick run. */

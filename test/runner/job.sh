@@ -1,0 +1,16 @@
+# job.sh TIMES_FILE MODE COMMAND...: runs the process of a job, and records its CPU time.
+# In the mode "isolated", this shell is the init process of new namespaces: it reaps orphans, and its end kills them.
+set -e
+times_file=$1 mode=$2
+shift 2
+
+if [ "$mode" = isolated ]; then
+  ip link set lo up
+  mkdir -p /run/netns
+  for directory in /run/netns /dev/shm "$TMPDIR"; do mount -t tmpfs tmpfs "$directory"; done
+fi
+
+status=0
+"$@" || status=$?
+times >"$times_file"
+exit "$status"

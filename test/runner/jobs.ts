@@ -1,0 +1,72 @@
+// Divides test files into jobs. A job is one process: a single file, or a shard of files that need no process each.
+
+import { availableParallelism } from "node:os";
+import { isIn, REAL_TIME, SYSTEM } from "./suites.ts";
+
+export interface Job {
+  readonly name: string;
+  /** The name, usable as a file name. */
+  readonly id: string;
+  readonly files: readonly string[];
+  readonly bundled: boolean;
+  /** Runs in PID, mount and network namespaces of its own, if the user may create them. */
+  readonly isolated: boolean;
+  /** May take real-time priority, and therefore runs alone. */
+  readonly realTime: boolean;
+  readonly timeoutMs: number;
+}
+
+/** They share processes, so each must restore the global state that it changes. */
+const SHARDED = ["unit/", "property/", "golden/", "docs/", "sim/"];
+/** More shards end closer together, but each loads and optimises the same code again. */
+const SHARDS = 3 * availableParallelism();
+
+/** The kits locate a plugin's file from its code. */
+const UNBUNDLED = /^conformance\/(?!sandbox\/)/;
+
+/** They install npm packages, or test the real disk. */
+const NOT_ISOLATED = ["interop/package.test.ts", "process/os/atomic-file.test.ts", "process/power-cuts.test.ts"];
+
+/** They start first, so that none runs alone at the end, and have the long timeout. */
+const LONG: readonly string[] = [];
+
+const TIMEOUT_MS = 600_000;
+const LONG_TIMEOUT_MS = 900_000;
+
+function fileJob(file: string): Job {
+  return {
+    name: file,
+    id: file.replace(/\.test\.ts$/, "").replaceAll("/", "."),
+    files: [file],
+    bundled: !UNBUNDLED.test(file),
+    isolated: isIn(file, [...SYSTEM, ...REAL_TIME]) && !isIn(file, NOT_ISOLATED),
+    realTime: isIn(file, REAL_TIME),
+    timeoutMs: isIn(file, LONG) ? LONG_TIMEOUT_MS : TIMEOUT_MS,
+  };
+}
+
+/** Neighbouring files stay together, because they exercise the same code. */
+function shardJobs(files: readonly string[]): Job[] {
+  const size = Math.ceil(files.length / SHARDS);
+  const jobs: Job[] = [];
+
+  for (let start = 0; start < files.length; start += size) {
+    const shard = files.slice(start, start + size);
+    const first = fileJob(shard[0] ?? "");
+    const name = shard.length > 1 ? `${first.name} and ${shard.length - 1} more` : first.name;
+    jobs.push({ ...first, name, files: shard, timeoutMs: LONG_TIMEOUT_MS });
+  }
+  return jobs;
+}
+
+/** In the order in which they start. */
+export function jobsOf(files: readonly string[]): Job[] {
+  const long = LONG.flatMap((prefix) => files.filter((file) => file.startsWith(prefix)));
+  const others = files.filter((file) => !long.includes(file));
+
+  return [
+    ...long.map(fileJob),
+    ...shardJobs(others.filter((file) => isIn(file, SHARDED))),
+    ...others.filter((file) => !isIn(file, SHARDED)).map(fileJob),
+  ];
+}
