@@ -3,7 +3,7 @@
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { bundleJobs } from "./runner/bundle.ts";
+import { bundleJobs, programOf } from "./runner/bundle.ts";
 import { type Job, jobsOf } from "./runner/jobs.ts";
 import { runPool } from "./runner/pool.ts";
 import { jobText, summarize, timesTable } from "./runner/report.ts";
@@ -39,13 +39,13 @@ process.env["SYSTOLE_TEST_QUICK"] = suite.quick ? "1" : "0";
 
 const jobs = jobsOf(files);
 print(`Running ${files.length} test files in ${jobs.length} processes on Node.js ${process.versions.node}`);
-const programs = await bundleJobs(jobs, bundleDirectory);
+await bundleJobs(jobs, bundleDirectory);
 
 const results: JobResult[] = [];
 const timesFile = join(resultsDirectory, "times.tsv");
 
 async function runAndReport(job: Job): Promise<void> {
-  const result = await runJob(job, programs.get(job) ?? "", resultsDirectory);
+  const result = await runJob(job, programOf(job, bundleDirectory), resultsDirectory);
   results.push(result);
 
   const done = results.reduce((sum, { job }) => sum + job.files.length, 0);

@@ -1,7 +1,7 @@
 // Bundles each job into one program: most test files import hundreds of modules, and loading these one by one costs
 // more than the tests.
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { SourceMap } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -59,13 +59,20 @@ function entryOf({ files, bundled }: Job): string {
 await runShard({ ${loaders.join(",\n")} });`;
 }
 
-function containsAny(output: Metafile["outputs"][string] | undefined, modules: ReadonlySet<string>): boolean {
-  return [...modules].some((module) => (output?.inputs[module]?.bytesInOutput ?? 0) > 0);
+/** Whether an output, or a chunk that it imports, contains one of the modules. */
+function containsAny(outputs: Metafile["outputs"], start: string, modules: ReadonlySet<string>): boolean {
+  const paths = new Set([start]);
+  for (const path of paths) {
+    if ([...modules].some((module) => outputs[path]?.inputs[module]?.bytesInOutput)) return true;
+    for (const chunk of outputs[path]?.imports ?? []) paths.add(chunk.path);
+  }
+  return false;
 }
 
-/** Writes the program of each job into a directory, which must be inside the project. Returns their paths. */
-export async function bundleJobs(jobs: readonly Job[], directory: string): Promise<ReadonlyMap<Job, string>> {
-  const programs = new Map(jobs.map((job) => [job, join(directory, `${job.id}.mjs`)]));
+export const programOf = (job: Job, directory: string): string => join(directory, `${job.id}.mjs`);
+
+async function bundle(jobs: readonly Job[], directory: string, { splitting }: { splitting: boolean }): Promise<void> {
+  const programs = new Map(jobs.map((job) => [job, programOf(job, directory)]));
   for (const [job, program] of programs) writeFileSync(program, entryOf(job));
 
   const importers = new Set<string>();
@@ -77,6 +84,7 @@ export async function bundleJobs(jobs: readonly Job[], directory: string): Promi
     allowOverwrite: true,
     metafile: true,
     bundle: true,
+    splitting,
     format: "esm",
     platform: "node",
     target: "node20",
@@ -89,21 +97,37 @@ export async function bundleJobs(jobs: readonly Job[], directory: string): Promi
   });
 
   for (const [job, program] of programs) {
-    if (!job.bundled || containsAny(metafile.outputs[relative(ROOT, program)], importers))
+    if (!job.bundled || containsAny(metafile.outputs, relative(ROOT, program), importers))
       writeFileSync(program, `import "tsx"; ${readFileSync(program, "utf8")}`);
   }
-  return programs;
 }
 
-/** Replaces positions in a program by those in its sources. `--enable-source-maps` would slow down every test. */
-export function withSourcePositions(text: string, program: string): string {
-  const map = new SourceMap(JSON.parse(readFileSync(`${program}.map`, "utf8")));
+/** Writes the program of each job into a directory, which must be inside the project. */
+export async function bundleJobs(jobs: readonly Job[], directory: string): Promise<void> {
+  const shards = jobs.filter(({ files }) => files.length > 1);
+  const singles = jobs.filter(({ files }) => files.length === 1);
 
+  // One file loads fastest, but hundreds of them would take minutes and gigabytes to write.
+  await bundle(shards, directory, { splitting: false });
+  await bundle(singles, directory, { splitting: true });
+}
+
+/** Replaces positions in bundles by those in the sources. `--enable-source-maps` would slow down every test. */
+export function withSourcePositions(text: string): string {
   return text.replace(/(file:\/\/\/[^\s:()]+\.mjs):(\d+):(\d+)/g, (position, url, line, column) => {
-    const entry = fileURLToPath(url) === program ? map.findEntry(Number(line) - 1, Number(column) - 1) : {};
-    if (!("originalSource" in entry)) return position;
+    const path = `${fileURLToPath(url)}.map`;
+    const entry = sourceMapAt(path)?.findEntry(Number(line) - 1, Number(column) - 1);
+    if (entry === undefined || !("originalSource" in entry)) return position;
 
-    const source = relative(ROOT, resolve(dirname(program), entry.originalSource));
+    const source = relative(ROOT, resolve(dirname(path), entry.originalSource));
     return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
   });
+}
+
+const sourceMaps = new Map<string, SourceMap>();
+
+function sourceMapAt(path: string): SourceMap | undefined {
+  if (!sourceMaps.has(path) && existsSync(path))
+    sourceMaps.set(path, new SourceMap(JSON.parse(readFileSync(path, "utf8"))));
+  return sourceMaps.get(path);
 }

@@ -131,7 +131,7 @@ export async function runJob(job: Job, program: string, resultsDirectory: string
     return { job, records, ...times, logs: undefined };
   }
   const located = records.map((record) =>
-    record.outcome === "failed" ? { ...record, text: withSourcePositions(record.text ?? "", program) } : record,
+    record.outcome === "failed" ? { ...record, text: withSourcePositions(record.text ?? "") } : record,
   );
   return { job, records: located, ...times, logs };
 }

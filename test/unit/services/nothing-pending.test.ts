@@ -5,8 +5,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { activeResources } from "../../../runtime/services/controller/status/history.ts";
+import { IS_QUICK } from "../../runs.ts";
 import { Cluster } from "./cluster.ts";
 
+/** `npm test` samples the points. */
+const STRIDE = IS_QUICK ? 7 : 1;
 const SETTLE_MS = 3000;
 /** Longer than any timeout: an operation that is pending then is pending forever. */
 const FOR_EVER_MS = 100_000;
@@ -61,7 +64,7 @@ function assertSettled(cluster: Cluster, ids: readonly NodeId[], when: string): 
 for (const way of ["kill", "silence"] as const) {
   test(`the coordinator's ${way === "kill" ? "computer" : "process"} ends before each of its effects in turn`, () => {
     let points = 0;
-    for (let reached = true; reached; points += 1) {
+    for (let reached = true; reached; points += STRIDE) {
       const cluster = started(true);
       let left = points;
       cluster.beforeEffect = (id) => {
@@ -104,7 +107,7 @@ test("members drop out at every moment of a transition and return in the same in
   let together = 0;
   for (const fencing of [true, false]) {
     for (const halves of HALVES) {
-      for (let atMs = 0; atMs <= 60; atMs += 3) {
+      for (let atMs = 0; atMs <= 60; atMs += 3 * STRIDE) {
         for (const againMs of MERGE_AFTER_MS) {
           const cluster = divided(fencing, halves, atMs, againMs);
           if (cluster === undefined || !cluster.nodes.every((node) => node.up)) continue;
@@ -115,7 +118,7 @@ test("members drop out at every moment of a transition and return in the same in
       }
     }
   }
-  assert.ok(together > 200, `${together} times`);
+  assert.ok(together > 200 / STRIDE, `${together} times`);
 });
 
 test("a request to a coordinator that steps down is answered", () => {

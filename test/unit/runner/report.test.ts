@@ -1,0 +1,55 @@
+// The verdict of a test run, and of .ci/run.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+import { jobsOf } from "../../runner/jobs.ts";
+import { summarize } from "../../runner/report.ts";
+import { ROOT, SUITES, testFiles } from "../../runner/suites.ts";
+
+const PASSED = { outcome: "passed", file: "a.test.ts", name: "a", nesting: 0 } as const;
+const CI = { requireAll: true, hasShared: true };
+
+const withSkip = (text: string) => [PASSED, { ...PASSED, outcome: "skipped", text } as const];
+
+test("a run fails if a test failed, or none passed", () => {
+  assert.equal(summarize([PASSED], CI).ok, true);
+  assert.equal(summarize([PASSED, { ...PASSED, outcome: "failed" }], CI).ok, false);
+  assert.equal(summarize([], CI).ok, false);
+});
+
+test("a missing program fails only CI", () => {
+  const records = withSkip("missing: nginx");
+
+  assert.equal(summarize(records, { ...CI, requireAll: false }).ok, true);
+  assert.equal(summarize(records, CI).ok, false);
+  assert.equal(summarize(records, { ...CI, hasShared: false }).ok, false);
+});
+
+test("CI may skip what needs ../shared only where there is none, and lists it", () => {
+  const records = withSkip("missing: ../shared/lab");
+  const alone = summarize(records, { ...CI, hasShared: false });
+
+  assert.equal(alone.ok, true);
+  assert.ok(alone.text.includes("../shared/lab"));
+  assert.equal(summarize(records, CI).ok, false);
+});
+
+test("every file is in one job, and in a suite that CI runs", () => {
+  const files = testFiles();
+  const inJobs = jobsOf(files).flatMap((job) => job.files);
+  const suites = [SUITES.quick, SUITES["real-time"], SUITES.system];
+  const forgotten = files.filter((file) => !suites.some((suite) => suite.includes(file)));
+
+  assert.deepEqual(inJobs.sort(), files);
+  assert.deepEqual(forgotten, []);
+});
+
+test("a failed stage fails CI, and the later stages still run", () => {
+  const run = (stages: string) => spawnSync("bash", ["-c", `. .ci/stages.sh; ${stages}; finish`], { cwd: ROOT });
+  const failed = run("stage first false; stage second echo reached");
+
+  assert.equal(failed.status, 1);
+  assert.match(String(failed.stdout), /^reached$/m);
+  assert.equal(run("stage first true; skip second reason").status, 0);
+});
