@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# Runs the stages of .ci/run, and reports the result and time of each.
+
+summary=()
+status=0
+
+# stage NAME COMMAND...: a failure does not stop later stages.
+stage() {
+  local name=$1 start=$SECONDS result=ok
+  shift
+
+  printf '\n== %s\n' "$name"
+  "$@" || { result=FAILED; status=1; }
+  summary+=("$(printf '%-7s %5d s  %s' "$result" $((SECONDS - start)) "$name")")
+}
+
+# skip NAME REASON
+skip() {
+  summary+=("skipped          $1: $2")
+}
+
+finish() {
+  printf '\n== Stages\n'
+  printf '%s\n' "${summary[@]}"
+  printf 'total   %5d s\n' "$SECONDS"
+  exit "$status"
+}

@@ -1,0 +1,47 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The tests compare with Debian 12's programs, and create namespaces, mounts and loop devices.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init --shm-size 1g
+      volumes:
+        - /dev:/dev
+        - /lib/modules:/lib/modules:ro
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+          persist-credentials: false
+
+      - name: Give the checkout to the container's user
+        run: chown -R root:root . "$HOME"
+
+      - uses: actions/cache@v5
+        with:
+          path: ~/.cache/systole
+          key: releases-${{ runner.arch }}-${{ hashFiles('test/releases.ts') }}
+
+      - run: bash .ci/run
+
+      - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() }}
+        with:
+          name: test-results
+          path: test-results
