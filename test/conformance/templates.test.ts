@@ -139,7 +139,7 @@ test("a project vendors Systole, and names neither a registry's package of that 
   const spec = manifestOf(project).devDependencies["systole"] ?? "";
   assert.match(spec, /^file:vendor\/[^/]+\.tgz$/);
   const listed = execFileSync("tar", ["-tzf", join(project, spec.slice("file:".length))], { encoding: "utf8" });
-  for (const file of ["package.json", "dist/sdk.mjs", "dist/sdk-testing.mjs", "dist/types/mod.d.ts"])
+  for (const file of ["package.json", "NOTICE", "dist/sdk.mjs", "dist/sdk-testing.mjs", "dist/types/mod.d.ts"])
     assert.ok(listed.split("\n").includes(`package/${file}`), file);
   for (const file of readdirSync(project).filter((one) => one.endsWith(".json")))
     assert.doesNotMatch(readFileSync(join(project, file), "utf8"), /\.\.\/|["':]\/\w/, file);

@@ -12,6 +12,7 @@ import { releaseVersion } from "../../os/version.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
+const LEGAL_FILES = ["LICENSE", "NOTICE"];
 /** Source maps, code caches (each is for one Node.js), man pages, the build stamp and the internal documentation. */
 const LEFT_OUT = /\.map$|^dist\/(man\/|[^/]+\.cache$|\.built$)|^docs\/internals\//;
 /** Members of package.json that only concern building and packing. */
@@ -32,7 +33,8 @@ function releaseFiles(): TarEntry[] {
       join(directory, path),
     ),
   );
-  const files = paths.sort().flatMap((path) => {
+  const legalFiles = LEGAL_FILES.filter((file) => existsSync(join(RELEASE_ROOT, file)));
+  const files = [...legalFiles, ...paths].sort().flatMap((path) => {
     const file = join(RELEASE_ROOT, path);
     const stat = statSync(file);
     if (!stat.isFile() || LEFT_OUT.test(path)) return [];
