@@ -7,9 +7,13 @@ import { inspect } from "node:util";
 /** Generous: it only decides how long a failing test takes, also on an overloaded machine. */
 const TIMEOUT_MS = 180_000;
 
-/** The interval doubles, so that a cheap condition is seen at once and a costly one does not starve what it waits for. */
+/** The interval doubles, so that a cheap condition is seen at once. */
 const FIRST_INTERVAL_MS = 5;
 const MAX_INTERVAL_MS = 200;
+
+/** A costly condition must not starve what it waits for: the pause is a multiple of the time that the poll took. */
+const PAUSE_FACTOR = 3;
+const MAX_PAUSE_MS = 1_000;
 
 export interface EventuallyOptions {
   readonly timeoutMs?: number;
@@ -31,7 +35,8 @@ export async function eventually<T>(
   const deadlineMs = performance.now() + timeoutMs;
   for (let intervalMs = FIRST_INTERVAL_MS; ; intervalMs = Math.min(2 * intervalMs, MAX_INTERVAL_MS)) {
     // Read before the poll: a process that was stalled past the deadline still polls once more.
-    const isLast = performance.now() >= deadlineMs;
+    const startMs = performance.now();
+    const isLast = startMs >= deadlineMs;
     let last: string;
     try {
       const value = await condition();
@@ -45,7 +50,9 @@ export async function eventually<T>(
       const more = state === undefined ? "" : `\nLast state: ${format(await state())}`;
       throw new Error(`Not within ${timeoutMs} ms: ${what}\nLast result: ${last}${more}`);
     }
-    await sleep(intervalMs);
+
+    const pauseMs = Math.min(PAUSE_FACTOR * (performance.now() - startMs), MAX_PAUSE_MS);
+    await sleep(Math.max(intervalMs, pauseMs));
   }
 }
 

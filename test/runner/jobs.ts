@@ -11,6 +11,8 @@ export interface Job {
   readonly bundled: boolean;
   /** Runs in PID, mount and network namespaces of its own, if the user may create them. */
   readonly isolated: boolean;
+  /** Installs packages from the npm registry. */
+  readonly online: boolean;
   /** May take real-time priority, and therefore runs alone. */
   readonly realTime: boolean;
   readonly timeoutMs: number;
@@ -24,8 +26,8 @@ const SHARDS = 3 * availableParallelism();
 /** The kits locate a plugin's file from its code. */
 const UNBUNDLED = /^conformance\/(?!sandbox\/)/;
 
-/** They install npm packages, or test the real disk. */
-const NOT_ISOLATED = ["interop/package.test.ts", "process/os/atomic-file.test.ts", "process/power-cuts.test.ts"];
+const ONLINE = ["interop/package.test.ts"];
+const REAL_DISK = ["process/os/atomic-file.test.ts"];
 
 /** They start first, so that none runs alone at the end, and have the long timeout. */
 const LONG: readonly string[] = [];
@@ -39,7 +41,8 @@ function fileJob(file: string): Job {
     id: file.replace(/\.test\.ts$/, "").replaceAll("/", "."),
     files: [file],
     bundled: !UNBUNDLED.test(file),
-    isolated: isIn(file, [...SYSTEM, ...REAL_TIME]) && !isIn(file, NOT_ISOLATED),
+    isolated: isIn(file, [...SYSTEM, ...REAL_TIME]) && !isIn(file, [...ONLINE, ...REAL_DISK]),
+    online: isIn(file, ONLINE),
     realTime: isIn(file, REAL_TIME),
     timeoutMs: isIn(file, LONG) ? LONG_TIMEOUT_MS : TIMEOUT_MS,
   };

@@ -22,6 +22,8 @@ export interface JobResult {
 
 const NAMESPACES = ["unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const WITHOUT_REAL_TIME = ["setpriv", "--bounding-set", "-sys_nice"];
+/** Shards compute on busy cores, and most of their objects are short-lived. */
+const SHARD_FLAGS = ["--min-semi-space-size=32", "--max-semi-space-size=32", "--single-threaded-gc"];
 const OUTPUT_SHOWN_CHARACTERS = 4_000;
 
 const succeeds = ([program = "", ...args]: readonly string[]): boolean => spawnSync(program, args).status === 0;
@@ -48,6 +50,7 @@ function commandOf(job: Job, program: string, logs: string): string[] {
     !job.realTime && CAN_DROP_REAL_TIME ? WITHOUT_REAL_TIME : [],
     ["bash", join(import.meta.dirname, "job.sh"), join(logs, "times"), isolated ? "isolated" : "plain"],
     process.execPath,
+    job.files.length > 1 ? SHARD_FLAGS : [],
     `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
     `--test-reporter-destination=${join(logs, "records.jsonl")}`,
     program,
@@ -60,8 +63,9 @@ async function runProcess(job: Job, program: string, logs: string): Promise<stri
   const scratch = mkdtempSync(join(tmpdir(), "s"));
   chmodSync(scratch, 0o1777);
 
-  const { NODE_TEST_CONTEXT: _, ...inherited } = process.env;
-  const env = { ...inherited, TMPDIR: scratch, SYSTOLE_TEST_LOGS: logs };
+  // Node.js parses the extra certificates at every start, and the tests start thousands of processes.
+  const { NODE_TEST_CONTEXT: _, NODE_EXTRA_CA_CERTS, ...inherited } = process.env;
+  const env = { ...inherited, ...(job.online && { NODE_EXTRA_CA_CERTS }), TMPDIR: scratch, SYSTOLE_TEST_LOGS: logs };
   const output = openSync(join(logs, "output"), "w");
   const [command = "", ...args] = commandOf(job, program, logs);
   const child = spawn(command, args, { cwd: ROOT, env, stdio: ["ignore", output, output], detached: true });
@@ -92,7 +96,7 @@ function processFailure(job: Job, records: readonly TestRecord[], exit: string |
   const has = (outcome: TestRecord["outcome"]): boolean => records.some((record) => record.outcome === outcome);
   if (!has("finished")) {
     const last = records.findLast(({ outcome }) => outcome === "started");
-    return `${exit ?? "exited"}; ${last ? `the last test seen to start is "${last.name}" (${last.file})` : "no test was seen to start"}`;
+    return `${exit ?? "exited"}; last test seen to start: ${last ? `${last.name} (${last.file})` : "none"}`;
   }
   if (has("failed")) return undefined;
   if (exit !== undefined) return exit;

@@ -21,7 +21,16 @@ async function run(t: TestContext, texts: readonly string[], timeoutMs = 120_000
     return relative(TEST_DIRECTORY, path);
   });
 
-  const job = { name: "job", id: "job", files, bundled: true, isolated: false, realTime: false, timeoutMs };
+  const job = {
+    name: "job",
+    id: "job",
+    files,
+    bundled: true,
+    isolated: false,
+    online: false,
+    realTime: false,
+    timeoutMs,
+  };
   await bundleJobs([job], directory);
   const { records, logs } = await runJob(job, programOf(job, directory), directory);
 
