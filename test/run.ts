@@ -36,6 +36,8 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () =>
 
 if (args.includes("--rewrite")) process.env["SYSTOLE_GOLDEN_REWRITE"] = "1";
 process.env["SYSTOLE_TEST_QUICK"] = suite.quick ? "1" : "0";
+// From Node.js 22 on, this saves a third of the CPU time of short programs, such as exported agents.
+process.env["NODE_COMPILE_CACHE"] = join(bundleDirectory, "compile-cache");
 
 const jobs = jobsOf(files);
 print(`Running ${files.length} test files in ${jobs.length} processes on Node.js ${process.versions.node}`);

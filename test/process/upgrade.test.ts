@@ -107,7 +107,7 @@ for (const { name, featureLevel } of RELEASES) {
       } catch (error) {
         const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
         if (name !== "ebed24a" || !isReleasedDefect || attempt === ATTEMPTS) throw error;
-        t.diagnostic(`Attempt ${attempt} of ${ATTEMPTS}: a node of ebed24a exited by its known defect. Starting over.`);
+        t.diagnostic(`repeated: a node of ebed24a exited by its known defect in attempt ${attempt} of ${ATTEMPTS}`);
         for (const node of cluster.nodes) await cluster.powerOff(node);
       }
     }

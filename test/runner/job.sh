@@ -6,8 +6,13 @@ shift 2
 
 if [ "$mode" = isolated ]; then
   ip link set lo up
-  mkdir -p /run/netns
-  for directory in /run/netns /dev/shm "$TMPDIR"; do mount -t tmpfs tmpfs "$directory"; done
+  mount -t tmpfs tmpfs "$TMPDIR"
+  mount -t tmpfs tmpfs /dev/shm
+  # Names in these directories are unique only within one PID namespace.
+  for directory in /run/netns /run/systole-nodes; do
+    mkdir -p "$directory"
+    mount -t tmpfs -o mode=755 tmpfs "$directory"
+  done
 fi
 
 status=0

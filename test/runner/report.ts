@@ -45,6 +45,7 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
   const failed = records.filter(({ outcome }) => outcome === "failed");
   const leftOut = records.filter(({ text }) => text === LEFT_TO_FULL_RUN);
   const skipped = records.filter(({ outcome, text }) => outcome === "skipped" && text !== LEFT_TO_FULL_RUN);
+  const repeats = records.filter(({ outcome, text }) => outcome === "noted" && text?.startsWith("repeated: "));
   const refused = skipped.filter((record) => !isAllowedSkip(record, policy));
   const slowest = passed.toSorted((a, b) => (b.durationMs ?? 0) - (a.durationMs ?? 0)).slice(0, SLOWEST_SHOWN);
 
@@ -52,6 +53,7 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
     "Slowest tests:",
     ...slowest.map(({ durationMs = 0, file, name }) => `${seconds(durationMs).padStart(7)} s  ${file}: ${name}`),
     "",
+    ...repeats.map(({ file, text }) => `${text} (${file})`),
     ...skipped.map(({ file, name, text }) => `skipped: ${file}: ${name}: ${text}`),
     ...failed.map(({ file, name }) => `failed: ${file}: ${name}`),
   ];
