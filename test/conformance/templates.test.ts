@@ -70,7 +70,8 @@ for (const { kind, template, directory } of ALL) {
       assert.match(printed, /fail 0/);
     });
 
-    test("passes its type check", () => void passes(project, "types"));
+    // interop/package.test.ts checks the types of the minimal resource agent.
+    if (directory !== "resource-agent") test("passes its type check", () => void passes(project, "types"));
 
     if (kind === "cluster" || template !== MINIMAL_TEMPLATE) return;
     test("is loaded by a node that names its file", async () => {
