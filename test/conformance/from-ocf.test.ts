@@ -74,7 +74,7 @@ test("parameters have the types of the metadata", () => {
     "pid: Type.Optional(Type.String({ description: ",
   ])
     assert.ok(text.includes(line), `${line}\n${text}`);
-  inProject("node_modules/typescript/bin/tsc", "--noEmit", "-p", ".");
+  inProject("node_modules/typescript/bin/tsc", "--singleThreaded", "--noEmit", "-p", ".");
 });
 
 test("it passes the agent conformance rules", () => {

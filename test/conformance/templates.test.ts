@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -20,8 +20,10 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 /** Runs a script of a project's package.json, as npm would; the surrounding test run must not leak into it. */
 function runScript(project: string, script: string): { readonly status: number | null; readonly printed: string } {
   const { NODE_TEST_CONTEXT: _, ...inherited } = process.env;
-  const env = { ...inherited, PATH: `${project}/node_modules/.bin:${dirname(process.execPath)}:${inherited["PATH"]}` };
-  const command = manifestOf(project).scripts[script];
+  const PATH = `${project}/node_modules/.bin:${dirname(process.execPath)}:${inherited["PATH"]}`;
+  // One thread and less garbage collection halve the compiler's CPU time.
+  const env = { ...inherited, PATH, GOGC: "400" };
+  const command = manifestOf(project).scripts[script]?.replaceAll("tsc ", "tsc --singleThreaded ");
   assert.ok(command, `${project} has no script ${script}`);
   const { status, stdout, stderr } = spawnSync("sh", ["-c", command], { cwd: project, env, encoding: "utf8" });
   return { status, printed: `${stdout}${stderr}` };
@@ -45,15 +47,18 @@ const ALL = PROJECT_KINDS.flatMap((kind) =>
   })),
 );
 
+before(async () => {
+  for (const { kind, template, directory } of ALL) await createProject(kind, `my-${directory}`, folder, template);
+});
+
 test("each template can be chosen", async () => {
   assert.deepEqual(ALL.map(({ directory }) => directory).sort(), readdirSync(TEMPLATES).sort());
 });
 
-for (const { kind, template, directory } of ALL) {
+for (const { kind, directory } of ALL) {
   describe(`a project of templates/${directory}`, () => {
     const name = `my-${directory}`;
     const project = join(folder, name);
-    before(() => createProject(kind, name, folder, template));
 
     test("has its name everywhere", async () => {
       const tested = readdirSync(join(TEMPLATES, directory)).find((file) => file.endsWith(".test.ts")) ?? "";
@@ -69,24 +74,35 @@ for (const { kind, template, directory } of ALL) {
       assert.match(printed, kind === "cluster" ? /when n1 dies, the shop is back/ : new RegExp(`\\w ${name}$`, "m"));
       assert.match(printed, /fail 0/);
     });
-
-    // interop/package.test.ts checks the types of the minimal resource agent.
-    if (directory !== "resource-agent") test("passes its type check", () => void passes(project, "types"));
-
-    if (kind === "cluster" || template !== MINIMAL_TEMPLATE) return;
-    test("is loaded by a node that names its file", async () => {
-      const loader = createLoader({
-        plugins: [`./${name}/${name}.ts`],
-        pluginsBase: folder,
-        bundleFolder: join(folder, "bundles"),
-        evaluate: describeInSandbox,
-      });
-      const found = (await loader.all()).find((one) => one.name === name);
-      assert.equal(found?.problem, undefined);
-      assert.equal(found?.kind, kind);
-    });
   });
 }
+
+test("every template passes its type check", async () => {
+  passes(join(folder, "my-cluster"), "types");
+
+  // All plugin projects have the same settings, and most of a check goes into the SDK's types.
+  const project = await createProject("alert", "all", folder);
+  for (const { kind, directory } of ALL)
+    if (kind !== "cluster") cpSync(join(TEMPLATES, directory), join(project, directory), { recursive: true });
+  passes(project, "types");
+});
+
+test("a node that names their files loads a project of each kind of plugin", async () => {
+  const kinds = PROJECT_KINDS.filter((kind) => kind !== "cluster");
+  const loader = createLoader({
+    plugins: kinds.map((kind) => `./my-${kind}/my-${kind}.ts`),
+    pluginsBase: folder,
+    bundleFolder: join(folder, "bundles"),
+    evaluate: describeInSandbox,
+  });
+  const plugins = await loader.all();
+
+  for (const kind of kinds) {
+    const found = plugins.find(({ name }) => name === `my-${kind}`);
+    assert.equal(found?.problem, undefined);
+    assert.equal(found?.kind, kind);
+  }
+});
 
 const WORKS = [
   'import { $, glob, type ProcessOutput, retry } from "zx";',
@@ -136,7 +152,7 @@ test("the types of a plugin's files are those of the sandbox", async () => {
 });
 
 test("a project vendors Systole, and names neither a registry's package of that name nor a local path", async () => {
-  const project = await createProject("alert", "carried", folder);
+  const project = join(folder, "my-alert");
   const spec = manifestOf(project).devDependencies["systole"] ?? "";
   assert.match(spec, /^file:vendor\/[^/]+\.tgz$/);
   const listed = execFileSync("tar", ["-tzf", join(project, spec.slice("file:".length))], { encoding: "utf8" });

@@ -8,7 +8,7 @@ export type ToClient =
   | { readonly type: "nodes" }
   | { readonly type: "join"; readonly group: string }
   | { readonly type: "send"; readonly bytes: Uint8Array }
-  /** Keeps this many messages in flight from now on, without reporting them. */
+  /** Keeps this many messages in flight from now on, without reporting them. Zero ends the flood. */
   | { readonly type: "pour"; readonly messages: number }
   | { readonly type: "close" }
   /** Barrier: replies `here` once all earlier commands are done. */
@@ -42,7 +42,7 @@ async function obey(order: ToClient): Promise<void> {
   }
   if (order.type === "send") group?.send(order.bytes);
   if (order.type === "pour") {
-    isPouring = true;
+    isPouring = order.messages > 0;
     for (let count = 0; count < order.messages; count += 1) group?.send(DROP);
   }
   if (order.type === "call") sendToParent({ type: "here" });

@@ -134,7 +134,8 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   await cluster.runs(two, "app", (on) => on === "n1");
   const service = await processesOf(cluster, one, "sleep");
   assert.equal(service.length, 1);
-  assert.match((await cluster.client(one).call("status", {})).plugins.held, /Deno/);
+  const firstRun = await cluster.client(one).call("status", {});
+  assert.match(firstRun.plugins.held, /Deno/);
 
   linkWebUnit(run, one);
   run("systemctl", "start", "systole-web");
@@ -159,13 +160,19 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
     "-c",
     `printf 'PREFER=systole\\nSYSTOLE_SOCKET=${one.socketPath}\\n' >/etc/default/systole-pacemaker-tools`,
   );
+
   run("systole", "stop", "--keep-services", "--socket", one.socketPath);
   run("pcs", "cluster", "start");
+  // These commands block, so the watch still has the reports from before the restart.
+  await cluster.until("n1 has restarted", (reports) =>
+    reports.find(({ node, report }) => node.id === one.id && report.node.incarnation !== firstRun.node.incarnation),
+  );
   await cluster.together(...cluster.nodes);
-  await cluster.runs(two, "app", (on) => on === "n1");
+  await cluster.runs(one, "app", (on) => on === "n1");
   assert.notEqual(program(), before.program);
   assert.deepEqual(await processesOf(cluster, one, "sleep"), service, "the same process");
-  assert.match(run("env", "--ignore-environment", "/usr/sbin/crm_mon", "-1"), /app\s.*Started n1/);
+  const crmMon = () => run("env", "--ignore-environment", "/usr/sbin/crm_mon", "-1");
+  await eventually(() => /app\s.*Started n1/.test(crmMon()), "crm_mon shows the service", { state: crmMon });
   assert.match(run("pcs", "resource", "describe", "systemd:systole"), /Systole cluster node.*monitor/s);
   run("dpkg", "--purge", "systole-pacemaker-tools");
 

@@ -9,15 +9,18 @@ import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { ADDRESSES, HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
 const LEAST_BYTES = 2 ** 20;
-/** Attributes for each of three nodes; 1 kB each, incompressible. */
-const ATTRIBUTES = 350;
+/** Attributes of all nodes together; 1 kB each, incompressible. */
+const ATTRIBUTES = 1_050;
 const ATTRIBUTE_BYTES = 750;
 
 async function carryLargeConfiguration(cluster: Cluster): Promise<void> {
-  const [first, second, third] = cluster.nodes;
-  assert.ok(first && second && third);
+  const [first, second, ...others] = cluster.nodes;
+  assert.ok(first && second);
   const large = Object.fromEntries(
-    Array.from({ length: ATTRIBUTES }, (_, at) => [`a${at}`, randomBytes(ATTRIBUTE_BYTES).toString("base64")]),
+    Array.from({ length: ATTRIBUTES / cluster.nodes.length }, (_, at) => [
+      `a${at}`,
+      randomBytes(ATTRIBUTE_BYTES).toString("base64"),
+    ]),
   );
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
@@ -25,12 +28,12 @@ async function carryLargeConfiguration(cluster: Cluster): Promise<void> {
   await cluster.runs(first, "app");
 
   const since = cluster.watch.events.length;
-  await cluster.systole(third, "stop");
-  assert.equal(await cluster.ended(third), 0);
-  await cluster.together(first, second);
+  await cluster.systole(second, "stop");
+  assert.equal(await cluster.ended(second), 0);
+  await cluster.together(first, ...others);
   const changed = { ...large, a0: "another" };
   await cluster.give(first, configuration(cluster, { attributes: () => changed }));
-  cluster.start(third);
+  cluster.start(second);
   await cluster.together(...cluster.nodes);
 
   const output = await Promise.all(cluster.nodes.map((node) => cluster.systole(node, "cib", "query")));
@@ -49,17 +52,20 @@ test("1 MB over corosync", { skip: requires(...COROSYNC) }, async (t) => {
 });
 
 test("1 MB over heartbeat, beside a real daemon", { skip: requires(...HEARTBEAT) }, async (t) => {
-  const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
-  const links = Object.entries(ADDRESSES).map(([name, address], at) => ({
+  // Every node reads every broadcast. With three, a busy machine can exceed the kernel's timeout for a change.
+  const names = ["ts1", "ts2"] as const;
+  const lab = new HeartbeatLab(t, 1, names, "--media", "bcast");
+  const links = names.map((name, at) => ({
     id: at + 1,
     name,
-    links: [{ address, port: 694 }],
+    links: [{ address: ADDRESSES[name], port: 694 }],
   }));
   const transport = { name: "heartbeat", parameters: lab.files("n1") };
   const cluster = await Cluster.create(t, {
+    nodes: names.length,
     prefix: "ts",
     machines: machinesOf(lab),
-    config: { nodes: links, transport, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 },
+    config: { nodes: links, transport, quorum: { twoNode: true }, detectionTimeoutMs: 10_000, mainSilenceMs: 30_000 },
   });
   await carryLargeConfiguration(cluster);
   lab.sees("n1", "ts1", "active");

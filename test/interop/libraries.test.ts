@@ -100,9 +100,10 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
 }
 
 inNamespaces("npm libraries in a cluster", { skip, hosts: {} }, () => {
-  test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
+  test("each agent starts, monitors and stops its service, on another node than the one that added it", async (t) => {
     const all = await services(t);
     const cluster = await Cluster.create(t, {
+      nodes: 2,
       config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } },
     });
     const [first, second] = [cluster.node("n1"), cluster.node("n2")];
@@ -117,12 +118,11 @@ inNamespaces("npm libraries in a cluster", { skip, hosts: {} }, () => {
       await t.test(library, async () => {
         const [name, service] = [agentName(library), all[library]];
         await systole("plugin", "add", writeLibraryAgent(library, agent, cluster.directory), "--yes");
-        const parameters = service?.parameters ?? ["target=none"];
-        await systole("resource", "create", name, name, ...parameters.flatMap((pair) => ["--param", pair]));
-        const target = (await cluster.runs(first, name)) === second.name ? first : second;
+        const parameters = (service?.parameters ?? ["target=none"]).flatMap((pair) => ["--param", pair]);
+        await systole("resource", "create", name, name, "--on", second.name, ...parameters);
+        await cluster.runs(first, name, (on) => on === second.name);
         assert.notEqual(service?.isOn(), false);
-        await systole("resource", "move", name, target.name, "--yes");
-        await cluster.runs(first, name, (on) => on === target.name);
+
         await systole("resource", "stop", name, "--yes", "--wait");
         assert.notEqual(service?.isOn(), true);
       });

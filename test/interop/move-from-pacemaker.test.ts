@@ -3,14 +3,13 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
-import { LAB } from "./fence-harness.ts";
+import { Testbed } from "../lab/testbed.ts";
 
 const NODES = ["n1", "n2"] as const;
 const SERVICE = `<primitive id="app" class="ocf" provider="heartbeat" type="anything"><instance_attributes id="app-i">${pairs("app", { binfile: "/bin/sleep", cmdline_options: "86399" })}</instance_attributes></primitive>`;
@@ -18,26 +17,20 @@ const SERVICE = `<primitive id="app" class="ocf" provider="heartbeat" type="anyt
 const skip = requires("namespaces", "../shared/lab", { corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" });
 
 test("a Pacemaker service keeps running while Systole takes over", { skip }, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "systole-move-"));
-  const env = { ...process.env, LAB_DIR: join(directory, "cluster"), NO_COLOR: "1" };
-  const run = (...args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
-  const on = (node: string, ...args: readonly string[]): string => {
-    const { status, stdout, stderr } = run("exec", node, ...args);
-    assert.equal(status, 0, `${args.join(" ")}: ${stderr}${stdout}`);
-    return stdout;
-  };
+  const testbed = new Testbed("pacemaker");
+  t.after(() => testbed.remove());
+  const { directory } = testbed;
+  const on = (node: string, ...args: readonly string[]): string => testbed.run("exec", node, ...args);
+  const attempt = (node: string, ...args: readonly string[]) =>
+    spawnSync("env", ["NO_COLOR=1", ...testbed.login(node), ...args], { encoding: "utf8" });
   const systole = [process.execPath, PROGRAM] as const;
   const until = (what: string, isSo: () => boolean) => eventually(isSo, what);
-  t.after(() => {
-    assert.equal(run("down").status, 0);
-    rmSync(directory, { recursive: true, force: true });
-  });
 
-  assert.equal(run("up", `${NODES.length}`, "--token", "2000").status, 0);
-  await until("Pacemaker runs", () => run("exec", "n1", "crm_mon", "-1").stdout.includes("Online: [ n1 n2 ]"));
+  testbed.run("up", `${NODES.length}`, "--token", "2000");
+  await until("Pacemaker runs", () => attempt("n1", "crm_mon", "-1").stdout.includes("Online: [ n1 n2 ]"));
   on("n1", "crm_attribute", "--name", "stonith-enabled", "--update", "false");
   on("n1", "cibadmin", "--create", "--scope", "resources", "--xml-text", SERVICE);
-  const service = () => NODES.map((node) => run("exec", node, "pgrep", "-f", "^/bin/sleep 86399").stdout.trim());
+  const service = () => NODES.map((node) => attempt(node, "pgrep", "-f", "^/bin/sleep 86399").stdout.trim());
   await until("the service runs", () => service().join("") !== "");
   const before = service();
 
@@ -60,15 +53,15 @@ test("a Pacemaker service keeps running while Systole takes over", { skip }, asy
   copyFileSync(join(directory, "n1/cluster.key"), join(directory, "n2/cluster.key"));
   for (const node of NODES) {
     on(node, ...systole, "node", "--check", configOf(node));
-    spawn(join(LAB, "real-cluster"), ["exec", node, ...systole, "node", configOf(node)], { env, stdio: "ignore" });
+    spawn("env", [...testbed.login(node), ...systole, "node", configOf(node)], { stdio: "ignore" });
   }
-  const status = () => run("exec", "n1", ...systole, "status").stdout;
+  const status = () => attempt("n1", ...systole, "status").stdout;
   await until("Systole runs beside Pacemaker", () => /n2 +online/.test(status()));
   assert.match(
     readFileSync(join(directory, "n1/log"), "utf8"),
     /Pacemaker \(process \d+\) runs services on this machine, too/,
   );
-  const early = run("exec", "n1", ...systole, "cib", "apply", cib);
+  const early = attempt("n1", ...systole, "cib", "apply", cib);
   assert.equal(early.status, 65);
   assert.match(early.stderr, /Pacemaker \(process \d+\) runs on this machine and has the resource app, too/);
 
@@ -84,7 +77,7 @@ test("a Pacemaker service keeps running while Systole takes over", { skip }, asy
   await until("Systole has found the service", () => new RegExp(`app .*Started ${home}`).test(status()));
   on("n1", ...systole, "maintenance", "off");
   await until("Systole manages it", () => {
-    const { maintenance } = JSON.parse(run("exec", "n1", ...systole, "status", "--json").stdout || "{}");
+    const { maintenance } = JSON.parse(attempt("n1", ...systole, "status", "--json").stdout || "{}");
     return maintenance === false && new RegExp(`app .*Started ${home}`).test(status());
   });
   assert.deepEqual(service(), before, "the same process, on the same node");

@@ -2,15 +2,14 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
-import { LAB } from "./fence-harness.ts";
+import { Testbed } from "../lab/testbed.ts";
 
 const NODES = ["n1", "n2"] as const;
 
@@ -44,10 +43,9 @@ function documentedScripts(): string[] {
 const skip = requires("namespaces", "../shared/lab", { corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" });
 
 test("services keep running while Pacemaker takes over", { skip }, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "systole-back-"));
-  chmodSync(directory, 0o755);
-  const env = { ...process.env, LAB_DIR: join(directory, "cluster"), NO_COLOR: "1" };
-  const lab = join(LAB, "real-cluster");
+  const testbed = new Testbed("pacemaker");
+  t.after(() => testbed.remove());
+  const { directory } = testbed;
   const shell = (node: string, script: string) => {
     const prelude = `cd ${directory}; systole() { ${process.execPath} ${PROGRAM} "$@"; }`;
     // The nodes share this machine's /var/lib.
@@ -55,7 +53,9 @@ test("services keep running while Pacemaker takes over", { skip }, async (t) => 
     return ["bash", "-ec", `${prelude}\n${own}`];
   };
   const attempt = (node: string, script: string) =>
-    spawnSync(lab, ["exec", node, "timeout", COMMAND_TIMEOUT, ...shell(node, script)], { env, encoding: "utf8" });
+    spawnSync("env", ["NO_COLOR=1", ...testbed.login(node), "timeout", COMMAND_TIMEOUT, ...shell(node, script)], {
+      encoding: "utf8",
+    });
   const on = (node: string, script: string): string => {
     const { status, stdout, stderr } = attempt(node, script);
     if (status !== 0) assert.fail(`${script}: exit code ${status}: ${stderr}${stdout}\n${attempt(node, STATE).stdout}`);
@@ -66,13 +66,9 @@ test("services keep running while Pacemaker takes over", { skip }, async (t) => 
     return eventually(() => pattern.test(state()), `${script} shows ${pattern}`, { state });
   };
   const start = (node: string, script: string) =>
-    spawn(lab, ["exec", node, ...shell(node, script)], { env, stdio: "ignore" });
-  t.after(() => {
-    assert.equal(spawnSync(lab, ["down"], { env }).status, 0);
-    rmSync(directory, { recursive: true, force: true });
-  });
+    spawn("env", ["NO_COLOR=1", ...testbed.login(node), ...shell(node, script)], { stdio: "ignore" });
 
-  assert.equal(spawnSync(lab, ["up", "2", "--token", "10000", "--no-pacemaker"], { env }).status, 0);
+  testbed.run("up", "2", "--token", "10000", "--no-pacemaker");
   on("n1", "systole key new cluster.key");
   for (const node of NODES) {
     const file = join(directory, `${node}.json`);

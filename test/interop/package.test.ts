@@ -27,7 +27,8 @@ interface Ran {
 
 function run(cwd: string, program: string, ...args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
-    const options = { cwd, env, timeout: 600_000, maxBuffer: 64 * 1024 * 1024 };
+    // GOGC: tsc and esbuild otherwise spend much of their time collecting garbage.
+    const options = { cwd, env: { ...env, GOGC: "400" }, timeout: 600_000, maxBuffer: 64 * 1024 * 1024 };
     execFile(program, args, options, (error, out, err) =>
       resolve({ code: error === null ? 0 : 1, out: `${out}${err}` }),
     );
@@ -91,17 +92,6 @@ console.log(typeof testResourceAgent, await agent.spec.monitor(createFakeWorld()
   assert.match(wrong.out, /^wrong\.ts.*'wats'.*\n$/, "the misspelling is the only error");
 });
 
-test("a cluster scenario runs, with its types, and a plugin's rules are checked", { skip }, async () => {
-  const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
-  const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
-  await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
-  const project = join(here, "my-agent");
-  writeFileSync(join(project, "story.test.ts"), `${story}\n`);
-  await done(project, "npm", "run", "types");
-  assert.match(await done(project, "node", "--import", "tsx", "--test", "story.test.ts"), /pass 1/);
-  assert.match(await done(project, "npx", "systole", "conform", "my-agent.ts"), /my-agent keeps all \d+ rules\./);
-});
-
 test("a new plugin project is created in the working directory, and its test passes without a registry", {
   skip,
 }, async () => {
@@ -112,16 +102,23 @@ test("a new plugin project is created in the working directory, and its test pas
   assert.match(await done(project, "npm", "test", "--offline"), /pass [1-9]/);
 });
 
-test("a project installs elsewhere from its own files, and takes a new copy of Systole", { skip }, async () => {
-  await done(here, SYSTOLE, "new", "resource-agent", "traveller");
-  const project = join(here, "traveller");
+test("a project with a cluster scenario conforms, installs elsewhere, and takes a new copy of Systole", {
+  skip,
+}, async () => {
+  const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
+  const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
+  await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
+  const project = join(here, "my-agent");
+  writeFileSync(join(project, "story.test.ts"), `${story}\n`);
+  assert.match(await done(project, "npx", "systole", "conform", "my-agent.ts"), /my-agent keeps all \d+ rules\./);
+
   await done(project, "npm", "install", ...QUIET);
   assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);
   const copy = join(directory, "copy");
   cpSync(project, copy, { recursive: true, filter: (path) => path !== join(project, "node_modules") });
   await done(copy, "npm", "ci", ...QUIET);
   await done(copy, "npm", "run", "types");
-  assert.match(await done(copy, "npm", "test"), /pass [1-9]/);
+  assert.match(await done(copy, "npm", "test"), /the shop fails over.*pass [1-9]/s);
 
   writeFileSync(join(here, "node_modules/systole/docs/upgraded.md"), "");
   await done(here, SYSTOLE, "vendor", copy);

@@ -3,13 +3,12 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
+import { Testbed } from "../lab/testbed.ts";
 import { LAB } from "./fence-harness.ts";
 
 const PORT = "9633";
@@ -23,24 +22,15 @@ const skip = requires("namespaces", "../shared/lab", {
 });
 
 test("Pacemaker reboots a node, and fences a dead one, through an exported device", { skip }, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "systole-pacemaker-"));
-  const env = { ...process.env, LAB_DIR: join(directory, "cluster") };
-  const run = (args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
+  const testbed = new Testbed("pacemaker");
+  t.after(() => testbed.remove());
+  const { directory } = testbed;
+  const on = (node: string, ...args: readonly string[]): string => testbed.run("exec", node, ...args);
   /** Nothing responds while the cluster starts. */
-  const status = (): string => run(["exec", "n1", "crm_mon", "-1"]).stdout;
-  const lab = (...args: readonly string[]): string => {
-    const { status: code, stdout, stderr } = run(args);
-    assert.equal(code, 0, `${args.join(" ")}: ${stderr}${stdout}`);
-    return stdout;
-  };
-  const on = (node: string, ...args: readonly string[]): string => lab("exec", node, ...args);
+  const status = (): string => on("n1", "sh", "-c", "crm_mon -1 || true");
   const bmc = (node: string, ...args: readonly string[]): string =>
     on(node, "env", `LAB_DIR=${join(directory, node)}`, join(LAB, "bmc-sim"), ...args).trim();
   const until = (what: string, isSo: () => boolean) => eventually(isSo, what, { state: status });
-  t.after(() => {
-    lab("down");
-    rmSync(directory, { recursive: true, force: true });
-  });
 
   const exported = spawnSync(process.execPath, [
     PROGRAM,
@@ -52,7 +42,7 @@ test("Pacemaker reboots a node, and fences a dead one, through an exported devic
     "fence_ipmilan",
   ]);
   assert.equal(exported.status, 0, String(exported.stderr));
-  lab("up", "3");
+  testbed.run("up", "3");
   for (const node of CALLERS) {
     on(node, "cp", join(directory, "fence_ipmilan"), "/usr/sbin/fence_ipmilan");
     bmc(node, "start", "n3", "--engine", "py", "--port", PORT);
@@ -72,10 +62,10 @@ test("Pacemaker reboots a node, and fences a dead one, through an exported devic
 
   on("n1", "crm_attribute", "--type", "crm_config", "--name", "stonith-action", "--update", "off");
   // The lab's power is not connected to the BMC.
-  lab("kill", "n3");
-  lab("start", "n3");
+  testbed.run("kill", "n3");
+  testbed.run("start", "n3");
   await until("n3 is back", () => status().includes("Online: [ n1 n2 n3 ]"));
-  lab("kill", "n3");
+  testbed.run("kill", "n3");
   await until("the dead node is fenced", () => history().includes("off of n3 successful"));
   assert.ok(CALLERS.some((node) => bmc(node, "power", "n3") === "off"));
 });

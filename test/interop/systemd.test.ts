@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 import { SYSTEMD, type SystemdMachine, systemdMachines } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
@@ -12,7 +13,7 @@ import { requires } from "../lab/requires.ts";
 const skip = requires(...SYSTEMD);
 
 const operations = (id: string, stop = "60s") =>
-  `<operations><op id="${id}-monitor" name="monitor" interval="500ms" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="180s"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
+  `<operations><op id="${id}-monitor" name="monitor" interval="5s" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="180s"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
 
 /** A resource that is tried once on each node. */
 const once = (id: string) =>
@@ -26,21 +27,22 @@ const unit = (id: string, meta = "") =>
 const agent = (id: string, name: string, { stop = "60s", meta = "" } = {}) =>
   `<primitive id="${id}" class="ocf" provider="systole" type="systemd-unit">${meta}<instance_attributes id="${id}-i">${pairs(id, { unit: name })}</instance_attributes>${operations(id, stop)}</primitive>`;
 
-/** Three machines with these units, and the cluster's nodes in them. */
+/** Machines with these units, and the cluster's nodes in them. */
 async function begin(
   t: TestContext,
   units: (node: ClusterNode) => Readonly<Record<string, string>>,
   resources: string,
-  constraints = "",
+  constraints: string,
+  { nodes = 3 } = {},
 ): Promise<{ readonly cluster: Cluster<SystemdMachine>; readonly witness: ClusterNode }> {
   const machines = systemdMachines();
-  const cluster = await Cluster.create(t, { networks: true, machines });
+  const cluster = await Cluster.create(t, { nodes, networks: true, machines });
   for (const node of cluster.nodes) {
     for (const [name, text] of Object.entries(units(node))) cluster.machine(node).unit(name, text);
     cluster.start(node);
   }
   await cluster.together(...cluster.nodes);
-  const [, , witness] = cluster.nodes;
+  const witness = cluster.nodes.at(-1);
   assert.ok(witness);
   const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: cluster.directory })}</instance_attributes></primitive>`;
   await cluster.give(witness, configuration(cluster, { fencing, resources, constraints }));
@@ -118,7 +120,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
         text === undefined ? [] : ["a", "c"].map((kind) => [`${kind}-${name}.service`, text]),
       ),
     ),
-    "slow.service": `[Service]\nType=notify\nNotifyAccess=all\nExecStart=/bin/sh -c 'until [ -e ${ready(node)} ]; do sleep 0.1; done; systemd-notify --ready; exec sleep infinity'\n`,
+    "slow.service": `[Service]\nType=notify\nNotifyAccess=all\nExecStart=/bin/sh -c 'until [ -e ${ready(node)} ]; do sleep 1; done; systemd-notify --ready; exec sleep infinity'\n`,
     "deaf.service": `[Service]\nTimeoutStopSec=infinity\nExecStart=/bin/sh -c 'trap "" TERM; while :; do sleep 1; done'\n`,
   });
   const refused = REFUSED.map(([name]) => {
@@ -128,6 +130,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   const { cluster, witness } = await begin(
     ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
+    { nodes: 2 },
   );
   // Its slow stop runs concurrently with the rest of the test.
   const deaf = cluster.node("n2");
@@ -143,10 +146,9 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   }
 
   await cluster.event("slow starts", 0, ({ code, resource }) => code === "start" && resource === "slow");
-  assert.equal(
-    cluster.machine(cluster.node("n1")).run("systemctl", "show", "--value", "--property=ActiveState", "slow"),
-    "activating",
-  );
+  const slowState = () =>
+    cluster.machine(cluster.node("n1")).run("systemctl", "show", "--value", "--property=ActiveState", "slow");
+  await eventually(() => slowState() === "activating", "slow is activating", { state: slowState });
   assert.ok(!cluster.watch.events.some(({ code, resource }) => code === "start-done" && resource === "slow"));
   for (const node of cluster.nodes) writeFileSync(ready(node), "");
   await cluster.runs(witness, "slow", (on) => on === "n1");

@@ -67,10 +67,10 @@ function reached(command = "cibadmin --query"): string {
   return stdout.includes('uname="solo"') ? "systole" : "pacemaker";
 }
 
-/** Calls a tool without a pause while `work` runs, as Pacemaker's agents may. */
+/** Looks for a tool while `work` runs, as Pacemaker's agents may. The pause is shorter than the start of a program. */
 function withoutGap(work: () => void): void {
-  const loop = `until [ -e stop ]; do [ -x /usr/sbin/crm_attribute ] || echo gap; done`;
-  sh(`cd ${WORK}; rm -f stop; setsid -f bash -c '${loop}' >gaps 2>&1`);
+  const loop = `until [ -e stop ]; do [ -x /usr/sbin/crm_attribute ] || echo gap; read -t 0.0005 <>pause; done`;
+  sh(`cd ${WORK}; rm -f stop; [ -p pause ] || mkfifo pause; setsid -f bash -c '${loop}' >gaps 2>&1`);
   try {
     work();
   } finally {

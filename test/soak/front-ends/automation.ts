@@ -112,8 +112,8 @@ crm_standby --node n3 --update on; attrd_updater --node n2 --name load --update 
     ),
     after(
       async (lab) => {
-        await lab.sh("n1", "stonith_admin --fence n3; until crm_mon -1 | grep 'n3.*OFFLINE'; do sleep 0.5; done");
-        await lab.sh("n1", "until corosync-quorumtool -s | grep 'Total votes: *2'; do sleep 0.5; done");
+        await lab.sh("n1", "stonith_admin --fence n3; until crm_mon -1 | grep 'n3.*OFFLINE'; do sleep 3; done");
+        await lab.sh("n1", "until corosync-quorumtool -s | grep 'Total votes: *2'; do sleep 3; done");
         await settle(lab);
       },
       change(

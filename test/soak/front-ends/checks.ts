@@ -158,6 +158,6 @@ export const failCount = (resource: string): string => `//nvpair[starts-with(@na
 export const crash = (resource: string) => async (lab: Testbed) => {
   await settle(lab);
   await lab.sh(hostsOf(lab, resource).join(), `rm /run/resource-agents/Dummy-${resource}.state`);
-  await lab.sh("n1", `until cibadmin --query | grep 'name="fail-count-${resource}#'; do sleep 0.2; done`);
+  await lab.sh("n1", `until cibadmin --query | grep 'name="fail-count-${resource}#'; do sleep 2; done`);
   await settle(lab);
 };
