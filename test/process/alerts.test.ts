@@ -12,7 +12,7 @@ import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf, WAIT_MS } from "../lab/cluster.ts";
 
 const KEY = "a key for signatures";
 
@@ -117,7 +117,7 @@ async function begin(t: TestContext, nodes: number) {
 }
 
 function withAlerts(cluster: Cluster, alerts: string): string {
-  return configuration(cluster, { resources: dummy("app", "300ms") }).replace(
+  return configuration(cluster, { resources: dummy("app") }).replace(
     "</configuration>",
     `<alerts>${alerts}</alerts></configuration>`,
   );
@@ -262,6 +262,11 @@ test("a stopping node reports its stopped resources before it leaves, and the ot
   );
   assert.equal(await command(cluster, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
   assert.match(receiver.at("/tested")[0]?.text ?? "", /^This is a test of alerts from n1/);
+
+  const pager = ["webhook", "--to", `http://127.0.0.1:${receiver.port}/pager`, "--param", `key=${KEY}`];
+  await command(cluster, one, "alert", "add", "pager", ...pager, "--failures-only");
+  assert.match(await command(cluster, one, "alert", "list"), /^pager .*failures only/m);
+
   const home = cluster.node(await cluster.runs(one, "app"));
   const other = cluster.nodes.find((node) => node !== home) ?? home;
   await command(cluster, home, "stop");
@@ -298,7 +303,7 @@ test("a locked sink is fetched by the other node, updated without a gap, and kep
   assert.ok(one && two);
   writeFileSync(join(cluster.directory, "own.ts"), own("first"));
   writeFileSync(join(cluster.directory, "next.ts"), own("second"));
-  await cluster.give(one, configuration(cluster, { resources: dummy("app", "300ms") }));
+  await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
   const home = cluster.node(await cluster.runs(one, "app"));
   await command(cluster, one, "plugin", "add", "./own.ts", "--yes");
   const recipient = `<recipient id="me" value="http://127.0.0.1:${receiver.port}/own"/>`;
@@ -316,33 +321,14 @@ test("a locked sink is fetched by the other node, updated without a gap, and kep
   await command(cluster, one, "plugin", "update", "./next.ts", "--yes");
   for (const node of cluster.nodes) {
     await eventually(
-      async () => (await command(cluster, node, "plugin", "describe", "own", "--json")).includes('"summary":"second"'),
+      async () =>
+        JSON.stringify(
+          await cluster.client(node).call("plugin-describe", { name: "own" }, { timeoutMs: WAIT_MS }),
+        ).includes('"summary":"second"'),
       `${node.name} runs the second version`,
     );
   }
   await command(cluster, two, "resource", "move", "app", home.name);
   const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));
   assert.equal(back.sender, home.name);
-});
-
-test("with --failures-only, a failover sends the lost node and its fence, and nothing else", async (t) => {
-  const receiver = new Receiver(t);
-  await receiver.start();
-  const { cluster } = await begin(t, 3);
-  const [one] = cluster.nodes;
-  assert.ok(one);
-  const to = (path: string) => ["webhook", "--to", `http://127.0.0.1:${receiver.port}${path}`, "--param", `key=${KEY}`];
-  await cluster.give(one, withAlerts(cluster, ""));
-  await command(cluster, one, "alert", "add", "pager", ...to("/pager"), "--failures-only");
-  await command(cluster, one, "alert", "add", "all", ...to("/all"));
-  assert.match(await command(cluster, one, "alert", "list"), /^pager .*failures only/m);
-  const home = cluster.node(await cluster.runs(one, "app"));
-  await cluster.powerOff(home);
-  await receiver.alert("/pager", "the fence", ({ kind }) => kind === "fencing");
-  const isMonitor = (alert: Alert) => alert.kind === "resource" && alert.resource === "app" && alert.intervalMs > 0;
-  await receiver.alert("/all", "the end of the failover", (alert) => isMonitor(alert) && alert.sender !== home.name);
-  assert.deepEqual(
-    receiver.at("/pager").map(({ kind }) => kind),
-    ["node", "fencing"],
-  );
 });

@@ -31,38 +31,64 @@ async function stopAll(cluster: Cluster): Promise<void> {
   }
 }
 
-test("a backend change interrupts no service, even if a node is forgotten or late", async (t) => {
+test("three nodes change their backend twice", async (t) => {
   const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   const before = await begin(cluster);
-  const since = cluster.watch.events.length;
 
-  await mustRun(cluster, one, "maintenance", "on");
-  await stopAll(cluster);
-  assert.deepEqual(await services(cluster), before, "stopped nodes leave their services running");
+  await t.test("a backend change interrupts no service, even if a node is forgotten or late", async () => {
+    const since = cluster.watch.events.length;
 
-  // Only some are started, and one of them with the old file.
-  configureNew(cluster, one);
-  configureNew(cluster, three);
-  cluster.start(one);
-  cluster.start(two);
-  await alone(cluster, one);
-  await alone(cluster, two);
-  cluster.start(three);
-  await cluster.together(one, three);
-  assert.deepEqual(await services(cluster), before, "without all nodes, services run on");
+    await mustRun(cluster, one, "maintenance", "on");
+    await stopAll(cluster);
+    assert.deepEqual(await services(cluster), before, "stopped nodes leave their services running");
 
-  await mustRun(cluster, two, "stop");
-  assert.equal(await cluster.ended(two), 0, cluster.log(two));
-  configureNew(cluster, two);
-  cluster.start(two);
-  await cluster.together(one, two, three);
-  await mustRun(cluster, one, "maintenance", "off");
-  for (const { name } of cluster.nodes) await cluster.runs(one, `app-${name}`, (on) => on === name);
-  assert.deepEqual(await services(cluster), before, "the same processes run on");
-  assert.deepEqual(fences(cluster, since), []);
-  assert.match(await mustRun(cluster, one, "status"), /app-n3/);
+    // Only some are started, and one of them with the old file.
+    configureNew(cluster, one);
+    configureNew(cluster, three);
+    cluster.start(one);
+    cluster.start(two);
+    await alone(cluster, one);
+    await alone(cluster, two);
+    cluster.start(three);
+    await cluster.together(one, three);
+    assert.deepEqual(await services(cluster), before, "without all nodes, services run on");
+
+    await mustRun(cluster, two, "stop");
+    assert.equal(await cluster.ended(two), 0, cluster.log(two));
+    configureNew(cluster, two);
+    cluster.start(two);
+    await cluster.together(one, two, three);
+    await mustRun(cluster, one, "maintenance", "off");
+    for (const { name } of cluster.nodes) await cluster.runs(one, `app-${name}`, (on) => on === name);
+    assert.deepEqual(await services(cluster), before, "the same processes run on");
+    assert.deepEqual(fences(cluster, since), []);
+    assert.match(await mustRun(cluster, one, "status"), /app-n3/);
+  });
+
+  await t.test(
+    "a machine that dies during the change back loses only its own services, which start elsewhere after maintenance",
+    async () => {
+      await mustRun(cluster, one, "maintenance", "on");
+      for (const node of cluster.nodes) {
+        await mustRun(cluster, node, "stop");
+        assert.equal(await cluster.ended(node), 0, cluster.log(node));
+        cluster.configure(node);
+      }
+      await cluster.powerOff(three);
+      cluster.start(one);
+      cluster.start(two);
+      await cluster.together(one, two);
+      assert.deepEqual((await services(cluster)).slice(0, 2), before.slice(0, 2));
+      await mustRun(cluster, one, "maintenance", "off");
+      await cluster.runs(one, "app-n3", (on) => on !== "n3");
+      const after = await services(cluster);
+      const survived = before.slice(0, 2).map((each) => each.split(": ")[1] ?? "");
+      for (const [at, identity] of survived.entries())
+        assert.ok(after[at]?.includes(identity), `${after[at]} has ${identity}`);
+    },
+  );
 });
 
 test("of two nodes, one is forgotten: both wait, and neither fences the other", async (t) => {
@@ -86,28 +112,4 @@ test("of two nodes, one is forgotten: both wait, and neither fences the other", 
   for (const { name } of cluster.nodes) await cluster.runs(one, `app-${name}`, (on) => on === name);
   assert.deepEqual(await services(cluster), before);
   assert.deepEqual(fences(cluster, since), []);
-});
-
-test("a machine that dies during the change loses only its own services, which start elsewhere after maintenance", async (t) => {
-  const cluster = await Cluster.create(t, { losesNodes: true });
-  const [one, two, three] = cluster.nodes;
-  assert.ok(one && two && three);
-  const before = await begin(cluster);
-  await mustRun(cluster, one, "maintenance", "on");
-  for (const node of cluster.nodes) {
-    await mustRun(cluster, node, "stop");
-    assert.equal(await cluster.ended(node), 0, cluster.log(node));
-    configureNew(cluster, node);
-  }
-  await cluster.powerOff(three);
-  cluster.start(one);
-  cluster.start(two);
-  await cluster.together(one, two);
-  assert.deepEqual((await services(cluster)).slice(0, 2), before.slice(0, 2));
-  await mustRun(cluster, one, "maintenance", "off");
-  await cluster.runs(one, "app-n3", (on) => on !== "n3");
-  const after = await services(cluster);
-  const survived = before.slice(0, 2).map((each) => each.split(": ")[1] ?? "");
-  for (const [at, identity] of survived.entries())
-    assert.ok(after[at]?.includes(identity), `${after[at]} has ${identity}`);
 });

@@ -23,7 +23,7 @@ export async function services(cluster: Cluster): Promise<readonly string[]> {
 function oneEach(cluster: Cluster): string {
   const home = (name: string) => `<rsc_location id="home-${name}" rsc="app-${name}" node="${name}" score="50"/>`;
   return configuration(cluster, {
-    resources: cluster.nodes.map(({ name }) => dummy(`app-${name}`)).join(""),
+    resources: cluster.nodes.map(({ name }) => dummy(`app-${name}`, "10s")).join(""),
     constraints: cluster.nodes.map(({ name }) => home(name)).join(""),
   });
 }

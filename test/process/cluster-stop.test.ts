@@ -6,7 +6,8 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { releaseVersion } from "../../runtime/os/version.ts";
-import { Cluster, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
+import { Cluster, type CommandResult, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 const SERVICES = ["a", "b", "c", "d"];
 
@@ -16,10 +17,10 @@ test("one command stops a cluster, and one starts it with the same placement", a
   assert.ok(n1 && n2 && n3);
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(n1, n2, n3);
-  const resources = SERVICES.map((id) => dummy(id)).join("");
+  const resources = SERVICES.map((id) => dummy(id, "10s")).join("");
   await cluster.give(n1, configuration(cluster, { resources }));
   for (const id of SERVICES) await cluster.runs(n1, id);
-  await cluster.systole(n1, "defaults", "set", "resource-stickiness", "100");
+  await runCommand(cluster, n1, "defaults", "set", "resource-stickiness", "100");
   for (const [id, node] of [
     ["a", "n3"],
     ["b", "n3"],
@@ -30,7 +31,7 @@ test("one command stops a cluster, and one starts it with the same placement", a
       ["move", id, node],
       ["clear", id],
     ]) {
-      const { code, err } = await cluster.systole(n1, "resource", ...args);
+      const { code, err }: CommandResult = await runCommand(cluster, n1, "resource", ...args);
       assert.equal(code, 0, err);
     }
   }

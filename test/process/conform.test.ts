@@ -19,13 +19,7 @@ function conform(...args: readonly string[]) {
   return { status, out: stdout, err: stderr };
 }
 
-test("a correct plugin passes all rules, with parameters and fakes from the test beside it", () => {
-  const { status, out, err } = conform("templates/fence-device/example-device.ts");
-  assert.match(out, /^fence device example-device keeps all \d+ rules\.\n$/, err);
-  assert.equal(status, 0);
-});
-
-test("a directory stands for the plugin in it", (t) => {
+test("a correct plugin in a directory passes all rules, with parameters and fakes from the test beside it", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-conform-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   for (const [name, text] of [
@@ -34,8 +28,10 @@ test("a directory stands for the plugin in it", (t) => {
     ["example-device.test.ts", readFileSync(join(ROOT, "templates/fence-device/example-device.test.ts"), "utf8")],
   ] as const)
     writeFileSync(join(directory, name), text);
-  const { out, err } = conform(directory);
+  const { status, out, err } = conform(directory);
   assert.match(out, /^fence device example-device keeps all \d+ rules\.\n$/, err);
+  assert.equal(status, 0);
+
   const empty = conform(join(directory, ".."));
   assert.match(empty.err, /has no entry/);
 });

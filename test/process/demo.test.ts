@@ -44,13 +44,17 @@ async function once(...options: readonly string[]): Promise<Run> {
 }
 
 describe("the demo, without interaction", () => {
-  for (const kill of ["kill", "stop", "coordinator"]) {
-    test(`fails over after --kill ${kill} and leaves nothing behind`, {
-      skip: kill !== "kill" && skipIfQuick,
+  for (const options of ["--kill kill", "--kill stop", "--kill coordinator --json"]) {
+    test(`fails over with ${options} and leaves nothing behind`, {
+      skip: options !== "--kill kill" && skipIfQuick,
     }, async () => {
-      const run = await once("--kill", kill);
+      const run = await once(...options.split(" "));
       assert.equal(run.status, 0, run.stdout);
-      const result = JSON.parse(run.stdout.trimEnd().split("\n").at(-1) ?? "");
+
+      const lines = run.stdout.trimEnd().split("\n");
+      if (options.endsWith("--json")) assert.equal(lines.length, 1, run.stdout);
+
+      const result = JSON.parse(lines.at(-1) ?? "");
       assert.equal(result.ok, true);
       assert.ok(result.detectMs >= DETECTION_MS, `detected after ${result.detectMs} ms`);
       assert.ok(result.failoverMs > DETECTION_MS && result.fenceMs > 0 && result.startMs > 0, run.stdout);
@@ -58,12 +62,6 @@ describe("the demo, without interaction", () => {
       assert.equal(run.alive, 0);
     });
   }
-
-  test("--json prints the one line and nothing else", { skip: skipIfQuick }, async () => {
-    const run = await once("--json");
-    assert.equal(run.stdout.trimEnd().split("\n").length, 1);
-    assert.equal(JSON.parse(run.stdout).ok, true);
-  });
 });
 
 test("the nodes are stopped even if the reader closes the output", {

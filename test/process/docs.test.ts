@@ -33,6 +33,8 @@ const directory = mkdtempSync(join(tmpdir(), "systole-docs-"));
 let cluster: DemoCluster;
 let watch: ClusterWatch;
 let untouched = "";
+/** The `fingerprint` after the last `restore`. */
+let restored = "";
 
 before(async () => {
   mkdirSync(join(directory, "bin"));
@@ -85,6 +87,15 @@ async function restore(): Promise<void> {
   await place(home);
   await until((reports) => (settledWeb(reports, cluster.nodes.length)?.web === home ? true : undefined));
   await place(undefined);
+}
+
+/** What a page can change in the cluster. */
+async function fingerprint(): Promise<string> {
+  const client = watch.client(cluster.nodes[0]?.name ?? "");
+  assert.ok(client);
+
+  const { version } = await client.call("cib-query", { section: "configuration" });
+  return JSON.stringify([version.epoch, cluster.nodes.map((node) => cluster.isRunning(node))]);
 }
 
 /** Pins the web server to that node, or removes the pin. */
@@ -215,7 +226,13 @@ describe("the commands of the pages", { concurrency: 1 }, () => {
   for (const page of pages) {
     if (!page.blocks.some((block) => isCommand(block) && block.note?.word !== "not run")) continue;
     test(page.path, async () => {
-      await restore();
+      // Most pages change nothing.
+      if ((await fingerprint()) !== restored) {
+        await restore();
+        restored = await fingerprint();
+      }
+
+      await until((reports) => settledWeb(reports, cluster.nodes.length));
       await followPage(page);
     });
   }

@@ -4,8 +4,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allPages } from "../docs/pages.ts";
-import { Cluster, configuration, dummy } from "../lab/cluster.ts";
+import { Cluster, type CommandResult, configuration, dummy } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
+import { runCommand } from "./in-process.ts";
 
 /** Examples that would not terminate, or would write outside the test's directory. `demo`, `web` and `cluster` have their own tests. */
 const NOT_HERE = /--watch|^systole (demo|web)|^systole new |^systole cluster (init|join|stop)|\/etc\//;
@@ -23,12 +24,14 @@ test("every example in the help is a valid command line", { skip: requires("name
   assert.ok(node);
   cluster.start(node);
   await cluster.together(node);
-  await cluster.give(node, configuration(cluster, { resources: dummy("web") }));
+  await cluster.give(node, configuration(cluster, { resources: dummy("web", "10s") }));
   const examples = (page?.blocks ?? []).flatMap(({ language, text }) => (language === "sh" ? text.split("\n") : []));
   const usable = [...new Set(examples)].filter((example) => example.startsWith("systole ") && !NOT_HERE.test(example));
   assert.ok(usable.length > 150, usable.join("\n"));
   // Examples that stop the node run last.
   usable.sort((one, other) => Number(one.startsWith("systole stop")) - Number(other.startsWith("systole stop")));
+
+  const loaded = new Set<string | undefined>();
   for (const example of usable) {
     const args = example
       .replace(/ [|>].*$/, "")
@@ -36,7 +39,13 @@ test("every example in the help is a valid command line", { skip: requires("name
       .split(" ")
       .slice(1)
       .map((word) => word.replaceAll('"', ""));
-    const output = await cluster.systole(node, ...args);
+
+    // The first example of each command shows that the built program can load it.
+    const output: CommandResult = loaded.has(args[0])
+      ? await runCommand(cluster, node, ...args)
+      : await cluster.systole(node, ...args);
+    loaded.add(args[0]);
+
     const isAsked = /There is no terminal to ask/.test(output.err);
     assert.ok(output.code !== USAGE || isAsked, `${example}\n${output.err}`);
     assert.notEqual(output.code, null, `${example} did not end`);

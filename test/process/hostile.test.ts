@@ -149,35 +149,44 @@ promises.open = async (...words) => {
   return handle;
 };`;
 
-for (const [code, args] of [
+const DISK_ERRORS = [
   ["EIO", /The disk failed at .*cib\/.*\(EIO\).*this node stops\. Check the disk, then start this node again/],
   ["EROFS", /mounted read-only, so changes cannot be stored\. Mount it writable/],
-] as const) {
-  test(`a disk that says ${code} under a running node takes it out in words; nothing is acknowledged that it has not`, async (t) => {
-    const cluster = await Cluster.create(t, { losesNodes: true });
-    const [one, two, three] = cluster.nodes;
-    assert.ok(one && two && three);
-    const mark = join(cluster.directory, "fails");
-    const hook = join(cluster.directory, "failing-disk.mjs");
+] as const;
+
+test("a disk error stops a running node with a message, and the node acknowledges nothing that it has not stored", async (t) => {
+  const cluster = await Cluster.create(t, { losesNodes: true });
+  const [one, two, three] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
+  const mark = join(cluster.directory, "fails");
+  const hook = join(cluster.directory, "failing-disk.mjs");
+  for (const node of [one, two]) cluster.start(node);
+
+  for (const [code, message] of DISK_ERRORS) {
+    rmSync(three.logPath, { force: true });
     writeFileSync(hook, FAILING_DISK(code, mark));
-    for (const node of [one, two]) cluster.start(node);
     cluster.start(three, { NODE_OPTIONS: `--import ${hook}` });
     await cluster.together(one, two, three);
     await cluster.give(one, configuration(cluster));
 
     writeFileSync(mark, "now");
-    const output = await cluster.systole(three, "attribute", "set", "n1", "note", "x");
+    const output = await cluster.systole(three, "attribute", "set", "n1", "note", code);
     assert.notEqual(output.code, 0, "who asked the node with the bad disk does not hear that it is done");
     assert.equal(await cluster.ended(three), 74);
-    assert.match(cluster.log(three), args);
+    assert.match(cluster.log(three), message);
+
     await cluster.together(one, two);
-    const after = await cluster.systole(one, "attribute", "set", "n2", "note", "y");
+    const after = await cluster.systole(one, "attribute", "set", "n2", "note", code);
     assert.equal(after.code, 0, after.err);
     const warnings = cluster.log(three, 1000).match(/so changes cannot be stored/g) ?? [];
     assert.ok(warnings.length <= 3, "as an event, as the cause of the end, and as the last word; not again and again");
 
+    // A pending fence would hit the next incarnation.
+    await cluster.until("n3 is offline", () =>
+      cluster.status(one)?.nodes.find(({ name, state }) => name === "n3" && state === "offline"),
+    );
     rmSync(mark);
-    cluster.start(three);
-    await cluster.together(one, two, three);
-  });
-}
+  }
+
+  cluster.start(three);
+  await cluster.together(one, two, three);
+});

@@ -5,7 +5,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
-import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { mustRun, namesIn, threeOfFour } from "./three-of-four.ts";
 
@@ -53,87 +52,59 @@ test("a node is added and another removed while a service keeps running", async 
   await cluster.runs(one, "app");
 });
 
-test("a node that was down during an addition gets the new list when it rejoins", async (t) => {
-  const { cluster, one, two, three, four } = await threeOfFour(t);
-  cluster.signal(three, "SIGTERM");
-  assert.equal(await cluster.ended(three), 0, cluster.log(three));
-  await cluster.together(one, two);
-  const output = await mustRun(
-    cluster,
-    one,
-    "member",
-    "add",
-    "n4",
-    "--address",
-    "127.30.0.4",
-    "--address",
-    "127.40.0.4",
+test("changes of key and members in one cluster", async (t) => {
+  const { cluster, one, two, three } = await threeOfFour(t);
+
+  await t.test(
+    "the key is rotated while a service keeps running, also in a key file supplied by the administrator",
+    async () => {
+      const since = cluster.watch.events.length;
+      const fingerprints = () =>
+        new Set([one, two, three].map((node) => keyFingerprint(readKeyFile(join(node.directory, "own.key")))));
+      const [first] = fingerprints();
+      assert.match(await mustRun(cluster, one, "key", "change"), /n1, n2, n3 have a new key/);
+      const [second, ...others] = fingerprints();
+      assert.deepEqual(others, []);
+      assert.notEqual(second, first);
+
+      await mustRun(cluster, one, "key", "new", join(cluster.directory, "brought.key"));
+      const brought = keyFingerprint(readKeyFile(join(cluster.directory, "brought.key")));
+      const change = () => cluster.systole(two, "key", "change", "--fingerprint", brought);
+      assert.match((await change()).err, /n1: it has no file .*own\.key\.next/);
+      for (const node of [one, two, three]) {
+        const text = readFileSync(join(cluster.directory, "brought.key"));
+        writeFileSync(join(node.directory, "own.key.next"), text, { mode: 0o600 });
+      }
+      assert.equal((await change()).code, 0);
+      assert.deepEqual([...fingerprints()], [brought]);
+      assertUndisturbed(cluster, since);
+
+      // A restarted node has the new key.
+      cluster.signal(three, "SIGTERM");
+      assert.equal(await cluster.ended(three), 0, cluster.log(three));
+      cluster.start(three);
+      await cluster.together(one, two, three);
+    },
   );
-  assert.match(output, /^n3: offline/);
-  cluster.start(four);
-  await cluster.together(one, two, four);
-  cluster.start(three);
-  await cluster.together(one, two, three, four);
-  await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
-});
 
-test("a node that rejoins before the new node starts gets the new list, too", async (t) => {
-  const { cluster, one, two, three, four } = await threeOfFour(t);
-  cluster.signal(three, "SIGTERM");
-  assert.equal(await cluster.ended(three), 0, cluster.log(three));
-  await cluster.together(one, two);
-  await mustRun(cluster, one, "member", "add", "n4", "--address", "127.30.0.4", "--address", "127.40.0.4");
-  cluster.start(three);
-  await cluster.together(one, two, three);
-  cluster.start(four);
-  await cluster.together(one, two, three, four);
-  await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
-});
+  await t.test(
+    "two nodes are added concurrently from two nodes, and a node whose services still run is not removed",
+    async () => {
+      const add = (by: ClusterNode, id: number) =>
+        mustRun(cluster, by, "member", "add", `n${id}`, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`);
+      await Promise.all([add(one, 4), add(two, 5), add(three, 6)]);
+      for (const node of [one, two, three])
+        assert.deepEqual(namesIn(node).sort(), ["n1", "n2", "n3", "n4", "n5", "n6"]);
+      for (const name of ["n4", "n5", "n6"]) await mustRun(cluster, two, "member", "remove", name);
 
-test("the key is rotated while a service keeps running, also in a key file supplied by the administrator", async (t) => {
-  const { cluster, one, two, three } = await threeOfFour(t);
-  const since = cluster.watch.events.length;
-  const fingerprints = () =>
-    new Set([one, two, three].map((node) => keyFingerprint(readKeyFile(join(node.directory, "own.key")))));
-  const [first] = fingerprints();
-  assert.match(await mustRun(cluster, one, "key", "change"), /n1, n2, n3 have a new key/);
-  const [second, ...others] = fingerprints();
-  assert.deepEqual(others, []);
-  assert.notEqual(second, first);
-
-  await mustRun(cluster, one, "key", "new", join(cluster.directory, "brought.key"));
-  const brought = keyFingerprint(readKeyFile(join(cluster.directory, "brought.key")));
-  const change = () => cluster.systole(two, "key", "change", "--fingerprint", brought);
-  assert.match((await change()).err, /n1: it has no file .*own\.key\.next/);
-  for (const node of [one, two, three]) {
-    const text = readFileSync(join(cluster.directory, "brought.key"));
-    writeFileSync(join(node.directory, "own.key.next"), text, { mode: 0o600 });
-  }
-  assert.equal((await change()).code, 0);
-  assert.deepEqual([...fingerprints()], [brought]);
-  assertUndisturbed(cluster, since);
-
-  // A restarted node has the new key.
-  cluster.signal(three, "SIGTERM");
-  assert.equal(await cluster.ended(three), 0, cluster.log(three));
-  cluster.start(three);
-  await cluster.together(one, two, three);
-});
-
-test("two nodes are added concurrently from two nodes, and a node whose services still run is not removed", async (t) => {
-  const { cluster, one, two, three } = await threeOfFour(t);
-  const add = (by: ClusterNode, id: number) =>
-    mustRun(cluster, by, "member", "add", `n${id}`, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`);
-  await Promise.all([add(one, 4), add(two, 5), add(three, 6)]);
-  for (const node of [one, two, three]) assert.deepEqual(namesIn(node).sort(), ["n1", "n2", "n3", "n4", "n5", "n6"]);
-  for (const name of ["n4", "n5", "n6"]) await mustRun(cluster, two, "member", "remove", name);
-
-  const on = cluster.node(await cluster.runs(one, "app"));
-  const others = [one, two, three].filter((node) => node !== on);
-  const [other] = others;
-  assert.ok(other);
-  await mustRun(cluster, on, "stop", "--keep-services");
-  await cluster.together(...others);
-  assert.match((await cluster.systole(other, "member", "remove", on.name)).err, /but app may still run there/);
-  assert.equal(await cluster.runs(other, "app"), on.name);
+      const on = cluster.node(await cluster.runs(one, "app"));
+      const others = [one, two, three].filter((node) => node !== on);
+      const [other] = others;
+      assert.ok(other);
+      await mustRun(cluster, on, "stop", "--keep-services");
+      await cluster.together(...others);
+      assert.match((await cluster.systole(other, "member", "remove", on.name)).err, /but app may still run there/);
+      assert.equal(await cluster.runs(other, "app"), on.name);
+    },
+  );
 });

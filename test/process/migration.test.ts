@@ -110,7 +110,7 @@ class Lab {
   async prefer(name: string, patience = "4s"): Promise<void> {
     const operation = (verb: string, timeout: string) =>
       `<op id="vm-${verb}" name="${verb}" interval="0" timeout="${timeout}"/>`;
-    const operations = `<op id="vm-monitor" name="monitor" interval="500ms" timeout="20s"/>${operation("migrate_to", patience)}${operation("migrate_from", patience)}`;
+    const operations = `<op id="vm-monitor" name="monitor" interval="10s" timeout="20s"/>${operation("migrate_to", patience)}${operation("migrate_from", patience)}`;
     const parameters = `<instance_attributes id="vm-i">${pairs("vm", { directory: this.#directory })}</instance_attributes>`;
     const meta = `<meta_attributes id="vm-m">${pairs("vm-m", { "allow-migrate": "true" })}</meta_attributes>`;
     const resources = `<primitive id="vm" class="ocf" provider="${this.#provider}" type="machine">${meta}${parameters}<operations>${operations}</operations></primitive>`;

@@ -11,6 +11,8 @@ const LINKS = [0, 1] as const;
 
 /** Far longer than the detection timeout of these clusters. */
 const SILENCE_MS = 2_500;
+/** A few heartbeat intervals. */
+const HEALTHY_SILENCE_MS = 600;
 
 /** Starts three nodes in one view, with `app` on a node other than the coordinator. */
 async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ cluster: Cluster; victim: ClusterNode }> {
@@ -23,7 +25,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ cluster
   const victim = cluster.nodes.find((node) => node.name !== coordinator);
   assert.ok(victim);
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
-  await cluster.give(first, configuration(cluster, { constraints: prefer, resources: dummy("app") }));
+  await cluster.give(first, configuration(cluster, { constraints: prefer, resources: dummy("app", "10s") }));
   await cluster.runs(first, "app", (on) => on === victim.name);
   return { cluster, victim };
 }
@@ -45,10 +47,8 @@ async function fencedFirst(cluster: Cluster, victim: ClusterNode, since: number)
   await cluster.together(...others);
 }
 
-test("one lost link is only reported; with both lost the node is fenced first, and rejoins when reconnected", {
-  skip,
-}, async (t) => {
-  const { cluster, victim } = await begin(t);
+/** One lost link is only reported; with both lost the node is fenced first, and rejoins when reconnected. */
+async function lostLinks(cluster: Cluster, victim: ClusterNode): Promise<void> {
   const { networks } = cluster;
   const [other] = cluster.nodes.filter((node) => node.id !== victim.id);
   assert.ok(networks && other);
@@ -82,10 +82,10 @@ test("one lost link is only reported; with both lost the node is fenced first, a
   for (const link of LINKS) networks.cable(victim.id, link, true);
   await cluster.together(...cluster.nodes);
   await cluster.runs(victim, "app");
-});
+}
 
-test("a node that cannot send on one link stays a member, and runs operations", { skip }, async (t) => {
-  const { cluster, victim } = await begin(t);
+/** A node that cannot send on one link stays a member, and runs operations. */
+async function muteLink(cluster: Cluster, victim: ClusterNode): Promise<void> {
   for (const link of LINKS) {
     const since = cluster.watch.events.length;
     cluster.networks?.lose(victim.id, link, "mute");
@@ -98,10 +98,10 @@ test("a node that cannot send on one link stays a member, and runs operations", 
     const lost = cluster.watch.events.slice(since).filter(({ code }) => code === "fenced" || code === "channel-broken");
     assert.deepEqual(lost, []);
   }
-});
+}
 
-test("a node that cannot send, or cannot receive, is fenced, and the others continue", { skip }, async (t) => {
-  const { cluster, victim } = await begin(t);
+/** A node that cannot send, or cannot receive, is fenced, and the others continue. */
+async function oneWayLoss(cluster: Cluster, victim: ClusterNode): Promise<void> {
   for (const how of ["mute", "deaf"] as const) {
     await cluster.runs(victim, "app", (on) => on === victim.name);
     const since = cluster.watch.events.length;
@@ -111,12 +111,10 @@ test("a node that cannot send, or cannot receive, is fenced, and the others cont
     cluster.start(victim);
     await cluster.together(...cluster.nodes);
   }
-});
+}
 
-test("of two nodes that reach only the third, one is evicted and fenced, and nothing else changes", {
-  skip,
-}, async (t) => {
-  const { cluster, victim } = await begin(t);
+/** Of two nodes that reach only the third, one is evicted and fenced, and nothing else changes. */
+async function partialPartition(cluster: Cluster, victim: ClusterNode): Promise<void> {
   const [one, two] = cluster.nodes.filter((node) => node.id !== victim.id);
   assert.ok(one && two && cluster.networks);
   const since = cluster.watch.events.length;
@@ -129,4 +127,23 @@ test("of two nodes that reach only the third, one is evicted and fenced, and not
   await cluster.together(...cluster.nodes.filter((node) => node.id !== lost.id));
   await cluster.runs(two, "app");
   assert.equal(cluster.watch.events.slice(since).filter((event) => event.code === "fenced").length, 1);
+}
+
+/** Waits until the previous fault is over: `app` is back on `victim`, and every link carries heartbeats. */
+async function recovered(cluster: Cluster, victim: ClusterNode): Promise<void> {
+  for (const node of cluster.nodes) await cluster.runs(node, "app", (on) => on === victim.name);
+
+  await cluster.until("all links work", (reports) => {
+    const links = reports.flatMap(({ report }) => report.transport.peers).flatMap((peer) => peer.links);
+    return links.every((link) => (link.silenceMs ?? Number.POSITIVE_INFINITY) < HEALTHY_SILENCE_MS) || undefined;
+  });
+}
+
+test("three nodes survive lost links, one-way losses and a partial partition", { skip }, async (t) => {
+  const { cluster, victim } = await begin(t);
+
+  for (const scenario of [lostLinks, muteLink, oneWayLoss, partialPartition]) {
+    await recovered(cluster, victim);
+    await scenario(cluster, victim);
+  }
 });

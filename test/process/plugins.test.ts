@@ -37,8 +37,10 @@ export default defineResourceAgent({
 async function runsEverywhere(cluster: Cluster, summary: string): Promise<void> {
   for (const node of cluster.nodes) {
     await eventually(async () => {
-      const output = await cluster.systole(node, "plugin", "describe", "lamp", "--json");
-      assert.ok(output.out.includes(`"summary":"${summary}"`), output.out + output.err);
+      // The call fails until the node has fetched the plugin.
+      const answer = cluster.client(node).call("plugin-describe", { name: "lamp" });
+      const text = JSON.stringify(await answer.catch(String));
+      assert.ok(text.includes(`"summary":"${summary}"`), text);
       return true;
     }, `${summary} runs on ${node.name}`);
   }
@@ -78,7 +80,7 @@ async function litLamp({ cluster, one, run }: Awaited<ReturnType<typeof began>>)
 }
 
 test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
-  const begun = await began(t);
+  const begun = await began(t, 2);
   const { cluster, run } = begun;
   const home = await litLamp(begun);
   await runsEverywhere(cluster, "first");
@@ -184,14 +186,8 @@ test("under systole dev a file change is live at once, an error changes nothing,
     eventually(() => what.exec(output), `the output matches ${what}`, { state: () => output });
   await until(/Watching .*; Ctrl-C ends it, and lamp stays as it is then\./);
   await until(/light monitor {2}\d+ ms {2}running\n +\d+ ms {2}fs\.readText\("\S+\/marks\/\S+"\)\n += "on"\n/);
-  const took: number[] = [];
-  for (const version of ["a", "b", "c"]) {
-    const startMs = performance.now();
-    writeFileSync(join(cluster.directory, "first.ts"), lamp(`written ${version}`));
-    await until(new RegExp(`(no resource was stopped for it\\. \\(\\d+ ms\\)[\\s\\S]*){${took.length + 1}}`));
-    took.push(Math.round(performance.now() - startMs));
-  }
-  t.diagnostic(`from the file to the running process: ${took.join(", ")} ms`);
+  writeFileSync(join(cluster.directory, "first.ts"), lamp("written a"));
+  await until(/no resource was stopped for it\. \(\d+ ms\)/);
   writeFileSync(join(cluster.directory, "first.ts"), "export default {");
   await until(
     /first\.ts: Plugin \.\/first\.ts does not compile at first\.ts:1:\d+: .* The version before keeps running\./,

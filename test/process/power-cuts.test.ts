@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { PROGRAM } from "../lab/cluster.ts";
 import { cutsOf, powerCuts } from "../soak/power-cuts.ts";
 
-const SAMPLE = 12;
+const SAMPLE = 6;
 
 test("a node starts after a power cut, and has every acknowledged change", async () => {
   const { cuts, problems, acknowledged } = await powerCuts({

@@ -119,67 +119,69 @@ async function begin(t: Parameters<typeof Cluster.create>[0]) {
   return { cluster, one, two, three, run, key };
 }
 
-test("a report has everything but secrets, and can be read on another machine", async (t) => {
+test("reports of three nodes", async (t) => {
   const { cluster, one, three, run, key } = await begin(t);
-  await run(
-    one,
-    "resource",
-    "update",
-    "bmc",
-    "--param",
-    `password=${SECRETS.changed}`,
-    "--reason",
-    `token=${SECRETS.reason}`,
-  );
-  const since = cluster.watch.events.length;
-  await run(one, "resource", "restart", "light");
-  await cluster.event("the reason", since, { code: "because", resource: "light" });
-  await cluster.powerOff(three);
-  await cluster.together(...cluster.nodes.slice(0, 2));
-  // A report that is made while services move has those moves in its plan.
-  await run(one, "resource", "manage", "light", "--wait");
 
-  const output = await run(one, "report", "all.tar.gz");
-  assert.match(output, /^Warning: no answer from n3\./);
-  const files = unpacked(join(cluster.directory, "all.tar.gz"));
-  searchForSecrets(files, key);
-  const has = (path: string, text: RegExp) => assert.match(files.get(path) ?? "(missing)", text, path);
-  has("README.txt", /did not respond, or only in part: n3\./);
-  has("cib.xml", /name="pin" value="\*{6}"[\s\S]*<status>/);
-  has("events.txt", /light is restarted on n\d/);
-  has("history.txt", /token=\*{6}[\s\S]*"light" will be restarted/);
-  has("doctor.txt", /n3: This node is not in the cluster/);
-  has("status.txt", /light/);
-  for (const node of ["n1", "n2"]) {
-    has(`nodes/${node}/machine.json`, /"systole": "0/);
-    has(`nodes/${node}/node.json`, /"token": "\*{6}"/);
-    has(`nodes/${node}/log.txt`, /"code":"started"/);
-  }
-  assert.match(
-    [...files].map(([path, text]) => (path.endsWith("log.txt") ? text : "")).join(""),
-    /The PINs are \*{6} and \*{6}\./,
-  );
-  const plan = [...files.keys()].find((path) => /^nodes\/n\d\/plans\/.*\.xml$/.test(path));
-  assert.ok(plan, "the input of a plan");
+  await t.test("a report has everything but secrets, and can be read on another machine", async () => {
+    await run(
+      one,
+      "resource",
+      "update",
+      "bmc",
+      "--param",
+      `password=${SECRETS.changed}`,
+      "--reason",
+      `token=${SECRETS.reason}`,
+    );
+    const since = cluster.watch.events.length;
+    await run(one, "resource", "restart", "light");
+    await cluster.event("the reason", since, { code: "because", resource: "light" });
+    await cluster.powerOff(three);
+    await cluster.together(...cluster.nodes.slice(0, 2));
+    // A report that is made while services move has those moves in its plan.
+    await run(one, "resource", "manage", "light", "--wait");
 
-  assert.match(await run(undefined, "explain", "all.tar.gz", "--resource", "light"), /light/);
-  const now = await run(undefined, "simulate", "all.tar.gz", "--run");
-  assert.doesNotMatch(now, /(Re\w+|Stop|Move) +(light|shop)/, "what has lost its secrets is not taken for changed");
-  assert.match(await run(undefined, "simulate", join("all.tar.gz.d", plan), "--run"), /light/);
-  const again = await cluster.systole(one, "report", "all.tar.gz");
-  assert.deepEqual([again.code, again.err.includes("exists already")], [73, true]);
-});
+    const output = await run(one, "report", "all.tar.gz");
+    assert.match(output, /^Warning: no answer from n3\./);
+    const files = unpacked(join(cluster.directory, "all.tar.gz"));
+    searchForSecrets(files, key);
+    const has = (path: string, text: RegExp) => assert.match(files.get(path) ?? "(missing)", text, path);
+    has("README.txt", /did not respond, or only in part: n3\./);
+    has("cib.xml", /name="pin" value="\*{6}"[\s\S]*<status>/);
+    has("events.txt", /light is restarted on n\d/);
+    has("history.txt", /token=\*{6}[\s\S]*"light" will be restarted/);
+    has("doctor.txt", /n3: This node is not in the cluster/);
+    has("status.txt", /light/);
+    for (const node of ["n1", "n2"]) {
+      has(`nodes/${node}/machine.json`, /"systole": "0/);
+      has(`nodes/${node}/node.json`, /"token": "\*{6}"/);
+      has(`nodes/${node}/log.txt`, /"code":"started"/);
+    }
+    assert.match(
+      [...files].map(([path, text]) => (path.endsWith("log.txt") ? text : "")).join(""),
+      /The PINs are \*{6} and \*{6}\./,
+    );
+    const plan = [...files.keys()].find((path) => /^nodes\/n\d\/plans\/.*\.xml$/.test(path));
+    assert.ok(plan, "the input of a plan");
 
-test("without a running node, the report is made from the disk", async (t) => {
-  const { cluster, one, run, key } = await begin(t);
-  await cluster.powerOff(one);
-  const output = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");
-  assert.match(output, /^Warning: no answer from n2, n3\./);
-  const files = unpacked(join(cluster.directory, "disk.tar.gz"));
-  searchForSecrets(files, key);
-  for (const [path, text] of files) assert.doesNotMatch(`${path}\n${text}`, /\bn[123]\b|127\.\d+\.0\.[123]\b/, path);
-  assert.match(files.get("history.txt") ?? "", /test/);
-  assert.match(files.get("events.txt") ?? "", /node1/);
-  assert.match(files.get("nodes/node1/log.txt") ?? "", /"code":"started"/);
-  assert.match(await run(undefined, "explain", "disk.tar.gz", "--resource", "light"), /light/);
+    assert.match(await run(undefined, "explain", "all.tar.gz", "--resource", "light"), /light/);
+    const now = await run(undefined, "simulate", "all.tar.gz", "--run");
+    assert.doesNotMatch(now, /(Re\w+|Stop|Move) +(light|shop)/, "what has lost its secrets is not taken for changed");
+    assert.match(await run(undefined, "simulate", join("all.tar.gz.d", plan), "--run"), /light/);
+    const again = await cluster.systole(one, "report", "all.tar.gz");
+    assert.deepEqual([again.code, again.err.includes("exists already")], [73, true]);
+  });
+
+  await t.test("without a running node, the report is made from the disk", async () => {
+    await cluster.powerOff(one);
+    const output = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");
+    assert.match(output, /^Warning: no answer from n2, n3\./);
+    const files = unpacked(join(cluster.directory, "disk.tar.gz"));
+    searchForSecrets(files, key);
+    for (const [path, text] of files) assert.doesNotMatch(`${path}\n${text}`, /\bn[123]\b|127\.\d+\.0\.[123]\b/, path);
+    assert.match(files.get("history.txt") ?? "", /test/);
+    assert.match(files.get("events.txt") ?? "", /node1/);
+    assert.match(files.get("nodes/node1/log.txt") ?? "", /"code":"started"/);
+    assert.match(await run(undefined, "explain", "disk.tar.gz", "--resource", "light"), /light/);
+  });
 });

@@ -39,9 +39,9 @@ async function historyOn(cluster: Cluster, node: ClusterNode) {
   return (await cluster.client(node).call("cib-history", { limit: 1000 })).changes;
 }
 
-async function begin(
-  t: Parameters<typeof Cluster.create>[0],
-): Promise<{ cluster: Cluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
+type Nodes = readonly [ClusterNode, ClusterNode, ClusterNode];
+
+async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ cluster: Cluster; nodes: Nodes }> {
   const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
@@ -52,8 +52,8 @@ async function begin(
   return { cluster, nodes: [one, two, three] };
 }
 
-test("no acknowledged change is lost in a cluster restart, or in a power cut during changes", async (t) => {
-  const { cluster, nodes } = await begin(t);
+/** No acknowledged change is lost in a cluster restart, or in a power cut during changes. */
+async function restartAll(cluster: Cluster, nodes: Nodes): Promise<void> {
   const [one, two, three] = nodes;
   await noteNumber(cluster, one, 0);
   for (const node of nodes) cluster.signal(node, "SIGTERM");
@@ -94,26 +94,26 @@ test("no acknowledged change is lost in a cluster restart, or in a power cut dur
   assert.deepEqual(histories[0]?.slice(0, history.length), history);
   const missing = acknowledged.filter((number) => kept[0]?.includes(number) !== true);
   assert.deepEqual(missing, [], `of ${acknowledged.length} acknowledged`);
-});
+}
 
-test("a node that missed many changes, lost its store, or has a damaged one, catches up", async (t) => {
-  const { cluster, nodes } = await begin(t);
+/** A node that missed many changes, lost its store, or has a damaged one, catches up. */
+async function catchUp(cluster: Cluster, nodes: Nodes): Promise<void> {
   const [one, two, three] = nodes;
   cluster.signal(three, "SIGTERM");
   assert.equal(await cluster.ended(three), 0);
   await cluster.together(one, two);
-  let number = 0;
+  const expected = await numbersOn(cluster, one);
+  let number = Math.max(...expected) + 1;
   const change20 = async (): Promise<void> => {
-    for (let count = 0; count < 20; count += 1, number += 1) await noteNumber(cluster, one, number);
+    for (let count = 0; count < 20; count += 1, number += 1) {
+      await noteNumber(cluster, one, number);
+      expected.push(number);
+    }
   };
   const backWith = async (what: string): Promise<void> => {
     cluster.start(three);
     await cluster.together(one, two, three);
-    assert.deepEqual(
-      await numbersOn(cluster, three),
-      Array.from({ length: number }, (_, index) => index),
-      what,
-    );
+    assert.deepEqual(await numbersOn(cluster, three), expected, what);
     assert.deepEqual(await historyOn(cluster, three), await historyOn(cluster, one), what);
   };
   await change20();
@@ -131,4 +131,11 @@ test("a node that missed many changes, lost its store, or has a damaged one, cat
   }
   const status = await cluster.systole(three, "status");
   assert.equal(status.code, 0, status.err);
+}
+
+test("every node has every acknowledged change after a restart, a power cut and the loss of its store", async (t) => {
+  const { cluster, nodes } = await begin(t);
+
+  await restartAll(cluster, nodes);
+  await catchUp(cluster, nodes);
 });

@@ -106,14 +106,16 @@ test("neither member add nor member remove marks an unseen node as down", async 
   await mustRun(cluster, one, "member", "remove", "n3");
 });
 
-test("a node whose file cannot be written works with the new list, and writes it later", async (t) => {
+test("a node that rejoins before the new node starts works with the new list, and writes its file once it can", async (t) => {
   const { cluster, one, two, three, four } = await threeOfFour(t);
   await stop(cluster, three);
   await cluster.together(one, two);
-  await mustRun(cluster, one, ...memberAddArgs("n4", 4));
+  assert.match(await mustRun(cluster, one, ...memberAddArgs("n4", 4)), /^n3: offline/);
   // A directory at the path of the new file makes the write fail, even for root.
   mkdirSync(`${three.configPath}.new`);
-  for (const node of [three, four]) cluster.start(node);
+  cluster.start(three);
+  await cluster.together(one, two, three);
+  cluster.start(four);
   await cluster.together(one, two, three, four);
   // Checks the log, because the event may occur before the test subscribes to this node.
   await eventually(() => cluster.log(three, 100).includes('"code":"files-unwritten"'), "the failed write");
@@ -124,57 +126,69 @@ test("a node whose file cannot be written works with the new list, and writes it
   assert.equal(rosterOf(await cibOf(cluster, one))?.nodes.length, 4);
 });
 
-test("a key change interrupted by a restart of all nodes completes by itself, with one key everywhere", async (t) => {
+test("keys and tokens", async (t) => {
   const { cluster, one, two, three } = await threeOfFour(t);
-  const nodes = [one, two, three];
-  const changing = cluster.systole(two, "key", "change");
-  // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
-  const before = keyFingerprint(readKeyFile(keyFileOf(one)));
-  const hasBegun = () => existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
-  let isOver = false;
-  void changing.then(() => {
-    isOver = true;
-  });
-  while (!hasBegun() && !isOver) await setImmediate();
-  assert.ok(hasBegun());
-  await killAll(cluster, ...nodes);
-  for (const node of nodes) cluster.start(node);
-  await cluster.together(...nodes);
-  const { change } = await eventually(async () => {
-    const state = keyStateOf(await cibOf(cluster, one));
-    return !isUnderWay(state.change) && state;
-  }, "the end of the change");
-  const wanted = change?.phase === "done" ? change.fingerprint : before;
-  for (const node of nodes) {
-    assert.equal(keyFingerprint(readKeyFile(keyFileOf(node))), wanted);
-    await eventually(() => !["next", "last"].some((end) => existsSync(`${keyFileOf(node)}.${end}`)), "one key file");
-  }
-  await mustRun(cluster, three, "key", "change");
-});
 
-test("a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file", async (t) => {
-  const { cluster, one, two } = await threeOfFour(t);
-  const invite = async (node: ClusterNode) =>
-    JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
-  const directory = join(cluster.directory, "new");
-  const machine = ["--node", "new", "--dir", directory, "--no-start"];
-  const flags = [...machine, "--address", "127.0.0.1:7001", "--address", "127.0.0.1:7002"];
-  const joins = async (...words: string[]) =>
-    (await cluster.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
+  await t.test(
+    "a key change interrupted by a restart of all nodes completes by itself, with one key everywhere",
+    async () => {
+      const nodes = [one, two, three];
+      const changing = cluster.systole(two, "key", "change");
+      // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
+      const before = keyFingerprint(readKeyFile(keyFileOf(one)));
+      const hasBegun = () =>
+        existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
+      let isOver = false;
+      void changing.then(() => {
+        isOver = true;
+      });
+      while (!hasBegun() && !isOver) await setImmediate();
+      assert.ok(hasBegun());
+      await killAll(cluster, ...nodes);
+      for (const node of nodes) cluster.start(node);
+      await cluster.together(...nodes);
+      const { change } = await eventually(async () => {
+        const state = keyStateOf(await cibOf(cluster, one));
+        return !isUnderWay(state.change) && state;
+      }, "the end of the change");
+      const wanted = change?.phase === "done" ? change.fingerprint : before;
+      for (const node of nodes) {
+        assert.equal(keyFingerprint(readKeyFile(keyFileOf(node))), wanted);
+        await eventually(
+          () => !["next", "last"].some((end) => existsSync(`${keyFileOf(node)}.${end}`)),
+          "one key file",
+        );
+      }
+      await mustRun(cluster, three, "key", "change");
+    },
+  );
 
-  const first = await invite(one);
-  const second = await invite(two);
-  assert.equal(await joins(first), false);
-  await mustRun(cluster, one, "key", "change");
-  assert.equal(await joins(second), false);
-  assert.doesNotMatch(await mustRun(cluster, one, "member", "list"), /new/);
+  await t.test(
+    "a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file",
+    async () => {
+      const invite = async (node: ClusterNode) =>
+        JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
+      const directory = join(cluster.directory, "new");
+      const machine = ["--node", "new", "--dir", directory, "--no-start"];
+      const flags = [...machine, "--address", "127.0.0.1:7001", "--address", "127.0.0.1:7002"];
+      const joins = async (...words: string[]) =>
+        (await cluster.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
 
-  const file = join(cluster.directory, "token");
-  writeFileSync(file, `\ufeff${await invite(one)}\r\n`);
-  assert.equal(await joins(file, "--token-file", file), false, "two tokens");
-  assert.equal(await joins("--token-file", "/dev/zero"), false);
-  assert.equal(await joins("--token-file", file), true);
-  const again = flags.map((flag) => (flag === directory ? `${directory}-again` : flag));
-  execFileSync(process.execPath, [PROGRAM, "cluster", "join", "-", ...again], { input: readFileSync(file) });
-  assert.ok(existsSync(join(`${directory}-again`, "node.json")));
+      const first = await invite(one);
+      const second = await invite(two);
+      assert.equal(await joins(first), false);
+      await mustRun(cluster, one, "key", "change");
+      assert.equal(await joins(second), false);
+      assert.doesNotMatch(await mustRun(cluster, one, "member", "list"), /new/);
+
+      const file = join(cluster.directory, "token");
+      writeFileSync(file, `\ufeff${await invite(one)}\r\n`);
+      assert.equal(await joins(file, "--token-file", file), false, "two tokens");
+      assert.equal(await joins("--token-file", "/dev/zero"), false);
+      assert.equal(await joins("--token-file", file), true);
+      const again = flags.map((flag) => (flag === directory ? `${directory}-again` : flag));
+      execFileSync(process.execPath, [PROGRAM, "cluster", "join", "-", ...again], { input: readFileSync(file) });
+      assert.ok(existsSync(join(`${directory}-again`, "node.json")));
+    },
+  );
 });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 /** Prefers n2, then n3. Vetoes while there is a file `lag`. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -43,7 +44,7 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const run = async (line: string, code = 0, on = one): Promise<string> => {
-    const ran = await cluster.systole(on, ...line.split(" "));
+    const ran = await runCommand(cluster, on, ...line.split(" "));
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
     return ran.out + ran.err;
   };

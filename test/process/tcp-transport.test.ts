@@ -37,7 +37,7 @@ export default defineTransport({
 `;
 
 async function carries(cluster: Cluster, node: ClusterNode, resource: string): Promise<void> {
-  await cluster.give(node, configuration(cluster, { resources: dummy(resource) }));
+  await cluster.give(node, configuration(cluster, { resources: dummy(resource, "10s") }));
   for (const one of cluster.nodes) await cluster.runs(one, resource);
 }
 
@@ -79,6 +79,7 @@ test("a project of the TCP template carries a cluster through a restart and a fr
 
 test("a transport with full trust carries a cluster over node:net, and is refused without the grant", async (t) => {
   const cluster = await Cluster.create(t, {
+    nodes: 2,
     config: { trustedPlugins: ["../direct"], transport: { name: "direct" } },
   });
   const [one] = cluster.nodes;

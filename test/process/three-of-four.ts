@@ -22,7 +22,7 @@ export async function threeOfFour(
   const program = install(cluster);
   for (const node of [one, two, three]) cluster.start(node, {}, program);
   await cluster.together(one, two, three);
-  const withFour = configuration(cluster, { resources: dummy("app"), options });
+  const withFour = configuration(cluster, { resources: dummy("app", "10s"), options });
   await cluster.give(one, withFour.replace(/<node id="4".*?(\/>|<\/node>)/, ""));
   await cluster.runs(one, "app");
   return { cluster, one, two, three, four, program };

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
 async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
@@ -17,7 +18,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const run = async (...args: readonly string[]): Promise<string> => {
-    const { code, out, err } = await cluster.systole(one, ...args);
+    const { code, out, err } = await runCommand(cluster, one, ...args);
     assert.equal(code, 0, `systole ${args.join(" ")}\n${out}${err}`);
     return out;
   };
@@ -25,53 +26,57 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
   return { cluster, one, run };
 }
 
-test("a service is added, runs, and is removed without any XML", async (t) => {
+test("commands on three nodes", async (t) => {
   const { cluster, one, run } = await begin(t);
-  const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
-  assert.match(await run("resource", "create", "web", "process", ...args), /"web" runs on n2 now\.\n$/);
 
-  const missing = await cluster.systole(one, "resource", "create", "bad", "process", "--param", "program=/none/such");
-  assert.equal(missing.code, 1);
-  assert.match(missing.err, /Failed: \w+ of bad on [\s\S]*\/none\/such is not installed/);
+  await t.test("a service is added, runs, and is removed without any XML", async () => {
+    const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
+    assert.match(await run("resource", "create", "web", "process", ...args), /"web" runs on n2 now\.\n$/);
 
-  assert.match(await run("resource", "delete", "web"), /"web" will be stopped\.\n"web" is deleted\.\n/);
-  assert.doesNotMatch(await run("cib", "query", "--section", "configuration"), /"web/);
-  assert.match(await run("cib", "history", "--limit", "1"), /"web" is deleted/);
-});
+    assert.match(await run("resource", "delete", "web"), /"web" will be stopped\.\n"web" is deleted\.\n/);
+    assert.doesNotMatch(await run("cib", "query", "--section", "configuration"), /"web/);
+    assert.match(await run("cib", "history", "--limit", "1"), /"web" is deleted/);
+  });
 
-test("a restart happens in place, including dependents", async (t) => {
-  const { cluster, run } = await begin(t);
-  await run("resource", "create", "db", "dummy", "--group", "site");
-  await run("resource", "create", "api", "dummy", "--group", "site");
-  const since = cluster.watch.events.length;
-  const [, home = ""] = /runs on (n\d) now/.exec(await run("resource", "restart", "db", "--reason", "new key")) ?? [];
-  const plan = await run("resource", "restart", "db", "--plan");
-  assert.match(plan, /^db: .* s of downtime \(estimate\)\.$/m);
-  const reason = await cluster.event("the reason", since, { code: "because", resource: "db" });
-  assert.equal(reason.text, `db is restarted on ${home}, because a restart was asked for`);
-  await cluster.event("api runs again", since, { code: "start-done", resource: "api", node: home });
-  const texts = cluster.watch.events.slice(since).map(({ text }) => text);
-  assert.match(await run("cib", "history", "--limit", "1"), /new key \("db" will be restarted/);
-  assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
-});
+  await t.test("a restart happens in place, including dependents", async () => {
+    await run("resource", "create", "store", "dummy", "--group", "site");
+    await run("resource", "create", "api", "dummy", "--group", "site");
+    const since = cluster.watch.events.length;
+    const [, home = ""] =
+      /runs on (n\d) now/.exec(await run("resource", "restart", "store", "--reason", "new key")) ?? [];
+    const plan = await run("resource", "restart", "store", "--plan");
+    assert.match(plan, /^store: .* s of downtime \(estimate\)\.$/m);
+    const reason = await cluster.event("the reason", since, { code: "because", resource: "store" });
+    assert.equal(reason.text, `store is restarted on ${home}, because a restart was asked for`);
+    await cluster.event("api runs again", since, { code: "start-done", resource: "api", node: home });
+    const texts = cluster.watch.events.slice(since).map(({ text }) => text);
+    assert.match(await run("cib", "history", "--limit", "1"), /new key \("store" will be restarted/);
+    assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
+  });
 
-test("with --wait, a change returns when its transition is done, and fails if that fails", async (t) => {
-  const { cluster, one, run } = await begin(t);
-  const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
-  assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
-  assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);
-  assert.match(await run("resource", "list"), /db .*Started n3\n/);
-  const [standby = ""] = /^\d+/.exec(await run("cib", "history", "--limit", "1")) ?? [];
-  assert.match(await run("cib", "undo", standby, "--plan"), /^db: .* of downtime/m);
-  await run("constraint", "add", "db never-on n3", "--wait");
-  assert.match(await run("resource", "list"), /db .*Stopped/);
-  assert.equal(JSON.parse(await run("constraint", "remove", "db", "never-on", "n3", "--wait", "--json")).ok, true);
-  assert.match(await run("resource", "list"), /db .*Started n3\n/);
+  await t.test("with --wait, a change returns when its transition is done, and fails if that fails", async () => {
+    const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
+    assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
+    assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);
+    assert.match(await run("resource", "list"), /db .*Started n3\n/);
+    const [standby = ""] = /^\d+/.exec(await run("cib", "history", "--limit", "1")) ?? [];
+    assert.match(await run("cib", "undo", standby, "--plan"), /^db: .* of downtime/m);
+    await run("constraint", "add", "db never-on n3", "--wait");
+    assert.match(await run("resource", "list"), /db .*Stopped/);
+    assert.equal(JSON.parse(await run("constraint", "remove", "db", "never-on", "n3", "--wait", "--json")).ok, true);
+    assert.match(await run("resource", "list"), /db .*Started n3\n/);
 
-  await run("resource", "create", "web", "process", "--param", "program=sleep", "--param", "arguments=1000");
-  const broken = await cluster.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
-  assert.equal(broken.code, 1, broken.out);
-  assert.match(broken.err, /Failed: \w+ of web on [\s\S]*\/none\/such is not installed/);
+    await run("resource", "create", "web", "process", "--param", "program=sleep", "--param", "arguments=1000");
+    const broken = await cluster.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
+    assert.equal(broken.code, 1, broken.out);
+    assert.match(broken.err, /Failed: \w+ of web on [\s\S]*\/none\/such is not installed/);
+  });
+
+  await t.test("the creation of a service that cannot start fails", async () => {
+    const missing = await cluster.systole(one, "resource", "create", "bad", "process", "--param", "program=/none/such");
+    assert.equal(missing.code, 1);
+    assert.match(missing.err, /Failed: \w+ of bad on [\s\S]*\/none\/such is not installed/);
+  });
 });
 
 test("bash completes commands with the script that the program prints", () => {

@@ -5,6 +5,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 /** Prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it failed once it is promoted. */
 const FRAIL = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -34,7 +35,7 @@ test("a command that waits exits with 0 only if the state is reached, and names 
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const run = async (line: string, code = 0): Promise<string> => {
-    const ran = await cluster.systole(one, ...line.split(" "));
+    const ran = await runCommand(cluster, one, ...line.split(" "));
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
     return ran.out + ran.err;
   };

@@ -5,16 +5,18 @@ import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { setScheduling } from "../../runtime/os/native.ts";
+import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
 /** Waits until every node has announced its watchdog. */
 export async function waitForWatchdogs(cluster: Cluster): Promise<void> {
   const [first] = cluster.nodes;
   if (first === undefined) return;
-  for (;;) {
-    const { out } = await cluster.systole(first, "cib", "query");
-    if (out.split('name="systole-watchdog"').length > cluster.nodes.length) return;
-  }
+
+  await eventually(async () => {
+    const cib = await cluster.watch.client(first.name)?.call("cib-query", {});
+    return JSON.stringify(cib ?? {}).split('"name":"systole-watchdog"').length > cluster.nodes.length;
+  }, "every node announces its watchdog");
 }
 
 /** Higher than the priority of nodes. */

@@ -39,40 +39,45 @@ async function begin(t: TestContext): Promise<{
   return { cluster, watchdogs, victim, others: cluster.nodes.filter((node) => node !== victim) };
 }
 
-test("a hung machine is reset by its watchdog before its service starts elsewhere", { skip }, async (t) => {
+test("fencing by watchdog", { skip }, async (t) => {
   const { cluster, watchdogs, victim, others } = await begin(t);
-  const since = cluster.watch.events.length;
-  await cluster.freeze(victim);
-  const started = await cluster.event(
-    "app elsewhere",
-    since,
-    ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
-  );
-  const startedMs = performance.now();
-  const resetMs = watchdogs.get(victim.name)?.resetMs;
-  assert.ok(resetMs !== undefined && resetMs < startedMs, `${victim.name} was not reset before ${started.text}`);
-  assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
-  for (const { name } of others) assert.equal(watchdogs.get(name)?.resetMs, undefined);
 
-  cluster.start(victim);
-  await cluster.together(...cluster.nodes);
-});
+  await t.test("a partitioned node stops its service in time, is not reset, and rejoins", async () => {
+    const since = cluster.watch.events.length;
+    for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, false);
+    const started = cluster.event(
+      "app elsewhere",
+      since,
+      ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
+    );
+    await started;
+    assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
+    for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, true);
+    await cluster.together(...cluster.nodes);
+    const [first] = others;
+    assert.ok(first);
+    await cluster.runs(first, "app");
+    for (const [name, { resetMs }] of watchdogs) assert.equal(resetMs, undefined, `${name} was reset`);
+  });
 
-test("a partitioned node stops its service in time, is not reset, and rejoins", { skip }, async (t) => {
-  const { cluster, watchdogs, victim, others } = await begin(t);
-  const since = cluster.watch.events.length;
-  for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, false);
-  const started = cluster.event(
-    "app elsewhere",
-    since,
-    ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
-  );
-  await started;
-  assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
-  for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, true);
-  await cluster.together(...cluster.nodes);
-  const [first] = others;
-  assert.ok(first);
-  await cluster.runs(first, "app");
-  for (const [name, { resetMs }] of watchdogs) assert.equal(resetMs, undefined, `${name} was reset`);
+  await t.test("a hung machine is reset by its watchdog before its service starts elsewhere", async () => {
+    for (const node of cluster.nodes) await cluster.runs(node, "app", (on) => on === victim.name);
+    await waitForWatchdogs(cluster);
+
+    const since = cluster.watch.events.length;
+    await cluster.freeze(victim);
+    const started = await cluster.event(
+      "app elsewhere",
+      since,
+      ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
+    );
+    const startedMs = performance.now();
+    const resetMs = watchdogs.get(victim.name)?.resetMs;
+    assert.ok(resetMs !== undefined && resetMs < startedMs, `${victim.name} was not reset before ${started.text}`);
+    assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
+    for (const { name } of others) assert.equal(watchdogs.get(name)?.resetMs, undefined);
+
+    cluster.start(victim);
+    await cluster.together(...cluster.nodes);
+  });
 });
