@@ -13,6 +13,7 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf, WAIT_MS } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 const KEY = "a key for signatures";
 
@@ -87,15 +88,14 @@ function bare(id: string, path: string, meta: Readonly<Record<string, string>> =
 }
 
 async function command(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
-  const output = await cluster.systole(node, ...args);
+  const output = await runCommand(cluster, node, ...args);
   assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
   return output.out;
 }
 
 /** Starts nodes in one view, failing sinks, and a program that logs its alerts. */
-async function begin(t: TestContext, nodes: number) {
+async function begin(t: TestContext) {
   const cluster = await Cluster.create(t, {
-    nodes,
     losesNodes: true,
     config: { plugins: ["../stuck.ts", "../throws.ts"], alertFolders: ["../programs"] },
   });
@@ -126,7 +126,7 @@ function withAlerts(cluster: Cluster, alerts: string): string {
 test("three nodes send alerts for a start, a failure, an attribute, a fence and membership, despite failing recipients", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { cluster, program, heard } = await begin(t, 3);
+  const { cluster, program, heard } = await begin(t);
   const [one] = cluster.nodes;
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}`;
@@ -210,16 +210,19 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   assert.deepEqual(notifiedRecipients, new Set([`${url}/second`]));
   assert.deepEqual(receiver.wrong, []);
 
-  const lines = readFileSync(heard, "utf8");
-  assert.match(lines, new RegExp(`^node ${victim.name} lost$`, "m"));
-  assert.match(
-    lines,
-    new RegExp(
-      `^fencing ${victim.name} Operation reboot of ${victim.name} by \\S+ for systole@${coordinator}: OK$`,
-      "m",
-    ),
-  );
-  assert.match(lines, new RegExp(`^resource ${home.name} not running$`, "m"));
+  await eventually(() => {
+    const lines = readFileSync(heard, "utf8");
+    assert.match(lines, new RegExp(`^node ${victim.name} lost$`, "m"));
+    assert.match(
+      lines,
+      new RegExp(
+        `^fencing ${victim.name} Operation reboot of ${victim.name} by \\S+ for systole@${coordinator}: OK$`,
+        "m",
+      ),
+    );
+    assert.match(lines, new RegExp(`^resource ${home.name} not running$`, "m"));
+    return true;
+  }, "the program has logged the alerts");
 
   const status = (await command(cluster, cluster.node(coordinator), "status")).replace(/\s+/g, " ");
   for (const [id, reason] of [
@@ -237,54 +240,6 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   await cluster.event("away again", 0, ({ code, resource }) => code === "alert-works" && resource === "away");
 });
 
-test("a stopping node reports its stopped resources before it leaves, and the others report its departure", async (t) => {
-  const receiver = new Receiver(t);
-  await receiver.start();
-  const { cluster } = await begin(t, 2);
-  const [one] = cluster.nodes;
-  assert.ok(one);
-  const url = `http://127.0.0.1:${receiver.port}/ops`;
-  await cluster.give(one, withAlerts(cluster, webhook("ops", { url, key: KEY })));
-  const tested = `http://127.0.0.1:${receiver.port}/tested`;
-  await command(
-    cluster,
-    one,
-    "alert",
-    "add",
-    "more",
-    "systole:webhook",
-    "--to",
-    tested,
-    "--param",
-    `key=${KEY}`,
-    "--about",
-    "fencing",
-  );
-  assert.equal(await command(cluster, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
-  assert.match(receiver.at("/tested")[0]?.text ?? "", /^This is a test of alerts from n1/);
-
-  const pager = ["webhook", "--to", `http://127.0.0.1:${receiver.port}/pager`, "--param", `key=${KEY}`];
-  await command(cluster, one, "alert", "add", "pager", ...pager, "--failures-only");
-  assert.match(await command(cluster, one, "alert", "list"), /^pager .*failures only/m);
-
-  const home = cluster.node(await cluster.runs(one, "app"));
-  const other = cluster.nodes.find((node) => node !== home) ?? home;
-  await command(cluster, home, "stop");
-  assert.equal(await cluster.ended(home), 0);
-  const stop = await receiver.alert(
-    "/ops",
-    "the stop",
-    (alert) => alert.kind === "resource" && alert.operation === "stop" && alert.resource === "app",
-  );
-  assert.equal(stop.sender, home.name);
-  const left = await receiver.alert("/ops", "the leave", (alert) => alert.kind === "node" && alert.state === "lost");
-  assert.ok(left.kind === "node" && left.node === home.name && left.cause === "left" && left.sender === other.name);
-  assert.deepEqual(
-    receiver.at("/ops").filter(({ kind }) => kind === "fencing"),
-    [],
-  );
-});
-
 /** A user-defined sink that reports its version. */
 const own = (version: string): string => `import { defineAlertSink, Type } from "systole/sdk";
 export default defineAlertSink({
@@ -295,40 +250,97 @@ export default defineAlertSink({
 });
 `;
 
-test("a locked sink is fetched by the other node, updated without a gap, and kept while in use", async (t) => {
+test("alerts of two nodes", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { cluster } = await begin(t, 2);
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  await cluster.startAll();
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
-  writeFileSync(join(cluster.directory, "own.ts"), own("first"));
-  writeFileSync(join(cluster.directory, "next.ts"), own("second"));
-  await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
-  const home = cluster.node(await cluster.runs(one, "app"));
-  await command(cluster, one, "plugin", "add", "./own.ts", "--yes");
-  const recipient = `<recipient id="me" value="http://127.0.0.1:${receiver.port}/own"/>`;
-  const alerts = parseXml(`<alerts><alert id="mine" path="systole:own">${ALL}${recipient}</alert></alerts>`);
-  await change(cluster.client(one), [{ edit: "put", parent: [{ name: "configuration" }], element: alerts }], "test");
-  const other = home === one ? two : one;
-  await command(cluster, one, "resource", "move", "app", other.name);
-  const start = await receiver.alert("/own", "the move", ({ text }) => text.startsWith("first: app runs on"));
-  assert.equal(start.sender, other.name);
-  assert.match(await command(cluster, one, "plugin", "list"), /own +alert +first/);
-  const kept = await cluster.systole(one, "plugin", "remove", "own");
-  assert.equal(kept.code, 1);
-  assert.match(kept.err, /The alert own is used by mine/);
 
-  await command(cluster, one, "plugin", "update", "./next.ts", "--yes");
-  for (const node of cluster.nodes) {
-    await eventually(
-      async () =>
-        JSON.stringify(
-          await cluster.client(node).call("plugin-describe", { name: "own" }, { timeoutMs: WAIT_MS }),
-        ).includes('"summary":"second"'),
-      `${node.name} runs the second version`,
-    );
-  }
-  await command(cluster, two, "resource", "move", "app", home.name);
-  const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));
-  assert.equal(back.sender, home.name);
+  await t.test("a locked sink is fetched by the other node, updated without a gap, and kept while in use", async () => {
+    writeFileSync(join(cluster.directory, "own.ts"), own("first"));
+    writeFileSync(join(cluster.directory, "next.ts"), own("second"));
+    await cluster.give(one, configuration(cluster, { resources: dummy("app", "10s") }));
+    const home = cluster.node(await cluster.runs(one, "app"));
+    await command(cluster, one, "plugin", "add", "./own.ts", "--yes");
+    const recipient = `<recipient id="me" value="http://127.0.0.1:${receiver.port}/own"/>`;
+    const alerts = parseXml(`<alerts><alert id="mine" path="systole:own">${ALL}${recipient}</alert></alerts>`);
+    await change(cluster.client(one), [{ edit: "put", parent: [{ name: "configuration" }], element: alerts }], "test");
+    const other = home === one ? two : one;
+    await command(cluster, one, "resource", "move", "app", other.name);
+    const start = await receiver.alert("/own", "the move", ({ text }) => text.startsWith("first: app runs on"));
+    assert.equal(start.sender, other.name);
+    assert.match(await command(cluster, one, "plugin", "list"), /own +alert +first/);
+    const kept = await cluster.systole(one, "plugin", "remove", "own");
+    assert.equal(kept.code, 1);
+    assert.match(kept.err, /The alert own is used by mine/);
+
+    await command(cluster, one, "plugin", "update", "./next.ts", "--yes");
+    for (const node of cluster.nodes) {
+      await eventually(
+        async () =>
+          JSON.stringify(
+            await cluster.client(node).call("plugin-describe", { name: "own" }, { timeoutMs: WAIT_MS }),
+          ).includes('"summary":"second"'),
+        `${node.name} runs the second version`,
+      );
+    }
+    await command(cluster, two, "resource", "move", "app", home.name);
+    const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));
+    assert.equal(back.sender, home.name);
+  });
+
+  await t.test(
+    "a stopping node reports its stopped resources before it leaves, and the others report its departure",
+    async () => {
+      const url = `http://127.0.0.1:${receiver.port}/ops`;
+      const element = parseXml(webhook("ops", { url, key: KEY }));
+      const parent = [{ name: "configuration" }, { name: "alerts" }];
+      await change(cluster.client(one), [{ edit: "put", parent, element }], "test");
+
+      const tested = `http://127.0.0.1:${receiver.port}/tested`;
+      await command(
+        cluster,
+        one,
+        "alert",
+        "add",
+        "more",
+        "systole:webhook",
+        "--to",
+        tested,
+        "--param",
+        `key=${KEY}`,
+        "--about",
+        "fencing",
+      );
+      assert.equal(await command(cluster, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
+      assert.match(receiver.at("/tested")[0]?.text ?? "", /^This is a test of alerts from n1/);
+
+      const pager = ["webhook", "--to", `http://127.0.0.1:${receiver.port}/pager`, "--param", `key=${KEY}`];
+      await command(cluster, one, "alert", "add", "pager", ...pager, "--failures-only");
+      assert.match(await command(cluster, one, "alert", "list"), /^pager .*failures only/m);
+
+      const home = cluster.node(await cluster.runs(one, "app"));
+      const other = cluster.nodes.find((node) => node !== home) ?? home;
+      await command(cluster, home, "stop");
+      assert.equal(await cluster.ended(home), 0);
+      const stop = await receiver.alert(
+        "/ops",
+        "the stop",
+        (alert) => alert.kind === "resource" && alert.operation === "stop" && alert.resource === "app",
+      );
+      assert.equal(stop.sender, home.name);
+      const left = await receiver.alert(
+        "/ops",
+        "the leave",
+        (alert) => alert.kind === "node" && alert.state === "lost",
+      );
+      assert.ok(left.kind === "node" && left.node === home.name && left.cause === "left" && left.sender === other.name);
+      assert.deepEqual(
+        receiver.at("/ops").filter(({ kind }) => kind === "fencing"),
+        [],
+      );
+    },
+  );
 });

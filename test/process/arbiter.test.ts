@@ -101,29 +101,28 @@ test("one partition continues with the arbiter's vote, and the other never does 
   cluster.start(winner);
   await cluster.together(one, two);
   assert.equal((await cluster.systole(loser, "property", "get", "batch-limit")).out, "7\n");
-});
 
-test("a refused node continues once the operator accepts the loss of the other node's changes", {
-  skip: requires("namespaces"),
-}, async (t) => {
-  const { cluster, one, two } = await begin(t);
-  await cluster.until("the arbiter has a vote", () => quorumOf(cluster, two)?.arbiter?.votes || undefined);
-  await cluster.powerOff(two);
-  await cluster.together(one);
-  const changed = await cluster.systole(one, "property", "set", "batch-limit", "7");
-  assert.equal(changed.code, 0, changed.err);
+  await t.test("a refused node continues once the operator accepts the loss of the other node's changes", async () => {
+    await cluster.until("the arbiter has a vote", () => quorumOf(cluster, loser)?.arbiter?.votes || undefined);
+    await cluster.powerOff(loser);
+    await cluster.together(winner);
+    const lost = await cluster.systole(winner, "property", "set", "batch-limit", "9");
+    assert.equal(lost.code, 0, lost.err);
 
-  await cluster.powerOff(one);
-  cluster.start(two);
-  const refused = await cluster.until("it is refused", () => {
-    const quorum = quorumOf(cluster, two);
-    return quorum?.established === true && /n1 went on in primary view/.test(quorum.reason) ? quorum : undefined;
+    await cluster.powerOff(winner);
+    cluster.start(loser);
+    const refusal = await cluster.until("it is refused", () => {
+      const quorum = quorumOf(cluster, loser);
+      return quorum?.established === true && quorum.reason.includes(`${winner.name} went on in primary view`)
+        ? quorum
+        : undefined;
+    });
+    assert.equal(refusal.quorate, false);
+    const taken = await cluster.systole(loser, "cib", "recover", "--accept-loss");
+    assert.equal(taken.code, 0, taken.err);
+    await cluster.together(loser);
+    cluster.start(winner);
+    await cluster.together(one, two);
+    assert.notEqual((await cluster.systole(winner, "property", "get", "batch-limit")).out, "9\n");
   });
-  assert.equal(refused.quorate, false);
-  const taken = await cluster.systole(two, "cib", "recover", "--accept-loss");
-  assert.equal(taken.code, 0, taken.err);
-  await cluster.together(two);
-  cluster.start(one);
-  await cluster.together(one, two);
-  assert.notEqual((await cluster.systole(one, "property", "get", "batch-limit")).out, "7\n");
 });

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { processFacts } from "../../runtime/os/processes/find.ts";
 import { type Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 /** Runs a command that must succeed, and returns its output. */
 export async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
-  const { code, out, err } = await cluster.systole(node, ...args);
+  const { code, out, err } = await runCommand(cluster, node, ...args);
   assert.equal(code, 0, `${args.join(" ")}: ${out}${err}`);
   return out;
 }

@@ -48,7 +48,7 @@ async function compileAndRun(directory: string, source: string, socket: string):
 }
 
 test("a program manages resources through the library alone", async (t) => {
-  const lab = await Cluster.create(t);
+  const lab = await Cluster.create(t, { nodes: 2 });
   const [one] = lab.nodes;
   assert.ok(one);
   for (const node of lab.nodes) lab.start(node);

@@ -13,8 +13,11 @@ import { type CommandResult, PROGRAM } from "../lab/cluster.ts";
 import { attempt } from "../lab/command.ts";
 import { LINKS, Network } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
+import { systole } from "../unit/cli/fake-node.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
+/** Not part of the setup, and partly polled: they run in this process, which is cheaper. */
+const IN_PROCESS = ["status", "property", "defaults", "maintenance"];
 const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';
 
 /** Machines that share only a file system. */
@@ -40,6 +43,9 @@ function machines(t: TestContext, count: number) {
   };
   const run = async (id: number, ...args: readonly string[]): Promise<CommandResult> => {
     const { command, rest, env } = invocation(id, args);
+    if (IN_PROCESS.includes(args[0] ?? ""))
+      return await systole(args, { env: { SYSTOLE_SOCKET: env.SYSTOLE_SOCKET }, columns: 240 });
+
     return await attempt([command, ...rest], { env });
   };
   const does = async (id: number, ...args: readonly string[]): Promise<string> => {

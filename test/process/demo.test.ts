@@ -11,8 +11,10 @@ import { findProcesses } from "../../runtime/os/processes/find.ts";
 import { skipIfQuick } from "../runs.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");
-/** Shorter than the default, to keep the test short. The reported times must not be below it. */
-const DETECTION_MS = 500;
+/** Above the default, for a busy machine. A longer one costs CPU time: the demo polls its web server throughout. */
+const DETECTION_MS = 1_500;
+/** The silence counts from the last heartbeat, which can precede the fault by a fifth of the timeout. */
+const MIN_FAILOVER_MS = 0.8 * DETECTION_MS;
 
 interface Run {
   readonly status: number | null;
@@ -57,7 +59,7 @@ describe("the demo, without interaction", () => {
       const result = JSON.parse(lines.at(-1) ?? "");
       assert.equal(result.ok, true);
       assert.ok(result.detectMs >= DETECTION_MS, `detected after ${result.detectMs} ms`);
-      assert.ok(result.failoverMs > DETECTION_MS && result.fenceMs > 0 && result.startMs > 0, run.stdout);
+      assert.ok(result.failoverMs > MIN_FAILOVER_MS && result.fenceMs > 0 && result.startMs > 0, run.stdout);
       assert.deepEqual(run.left, []);
       assert.equal(run.alive, 0);
     });

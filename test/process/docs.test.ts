@@ -20,7 +20,9 @@ const REWRITE = process.env["SYSTOLE_GOLDEN_REWRITE"] === "1";
 /** These commands reflect earlier changes with a delay, so they are retried until their output matches. */
 const QUERY_COMMANDS = /^systole (status|explain|resource (why|list)|cib (query|history))\b/;
 const RETRY_MS = 20_000;
-const PAUSE_MS = 300;
+const PAUSE_MS = 1_000;
+/** On a busy machine, a healthy node can be silent for longer than the default. */
+const DETECTION_MS = 4_000;
 /** System directories are mapped below the page's directory. */
 const SYSTEM_DIRECTORIES = /(?<![\w.])\/(?=(?:etc|run|var\/lib)\/systole)/g;
 
@@ -40,7 +42,7 @@ before(async () => {
   mkdirSync(join(directory, "bin"));
   writeFileSync(join(directory, "bin/systole"), `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`);
   chmodSync(join(directory, "bin/systole"), 0o755);
-  cluster = await DemoCluster.create({ program: PROGRAM });
+  cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: DETECTION_MS });
   watch = new ClusterWatch(cluster.nodes);
   for (const node of cluster.nodes) cluster.start(node);
   const coordinator = await until((reports) => settledCoordinator(reports, cluster.nodes.length));

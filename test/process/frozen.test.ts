@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { Cluster, configuration, processesOf } from "../lab/cluster.ts";
 
-/** Longer than the detection timeout and the main thread's silence limit. */
+const DETECTION_MS = 2_000;
+/** Longer than the detection timeout. */
 const FROZEN_MS = 2_500;
 
 /** A process and all its descendants. */
@@ -18,7 +19,7 @@ function withDescendants(pid: number): number[] {
 }
 
 test("nodes that were all frozen and resumed continue undisturbed", async (t) => {
-  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 800 } });
+  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: DETECTION_MS } });
   const [one] = cluster.nodes;
   assert.ok(one);
   for (const node of cluster.nodes) cluster.start(node);

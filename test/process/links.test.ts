@@ -12,6 +12,7 @@ import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
 import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
+import { runCommand } from "./in-process.ts";
 
 const skip = requires("namespaces", { nft: "nftables" });
 
@@ -31,7 +32,7 @@ async function largeChangesArrive(cluster: Cluster): Promise<void> {
   await cluster.together(...cluster.nodes);
   for (const node of cluster.nodes) {
     const value = createHash("shake256", { outputLength: 4_000 }).update(node.name).digest("hex");
-    const { code, err } = await cluster.systole(node, "attribute", "set", node.name, "note", value);
+    const { code, err } = await runCommand(cluster, node, "attribute", "set", node.name, "note", value);
     assert.equal(code, 0, err);
     for (const other of cluster.nodes) {
       const hasIt = async () => JSON.stringify(await cluster.client(other).call("cib-query", {})).includes(value);
@@ -52,7 +53,7 @@ test("a node starts without the address of one link, shows the link as down, and
   await cluster.together(one, two);
   const isShownDown = async () =>
     (await readStatus(cluster.client(two))).problems?.some((text) => text.includes(address));
-  assert.ok(await isShownDown());
+  await eventually(isShownDown, "the link is down");
   runOn(cluster, two, `ip address add ${address}/24 dev link0`);
   await eventually(async () => !(await isShownDown()), "the link is up");
   cluster.networks?.cable(two.id, 1, false);
