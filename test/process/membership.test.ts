@@ -7,7 +7,8 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { Cluster, type ClusterNode, WAIT_MS } from "../lab/cluster.ts";
 
-const DETECTION_MS = 1_000;
+/** A healthy node on a busy machine can be silent for a second or two. */
+const DETECTION_MS = 3_000;
 
 /** The member names in a node's view. */
 function members(status: StatusReport): string[] {

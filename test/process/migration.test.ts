@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 
@@ -82,40 +82,41 @@ interface Count {
 /** A virtual machine in a three-node cluster. */
 class Lab {
   readonly cluster: Cluster;
+  readonly id: string;
   readonly #directory: string;
   readonly #provider: string;
 
-  private constructor(cluster: Cluster, provider: string) {
+  private constructor(cluster: Cluster, id: string, provider: string) {
+    this.id = id;
     this.cluster = cluster;
-    this.#directory = join(cluster.directory, "machine");
+    this.#directory = join(cluster.directory, id);
     this.#provider = provider;
     mkdirSync(this.#directory);
     writeFileSync(join(this.#directory, "machine"), MACHINE);
-    writeFileSync(join(cluster.directory, "machine.ts"), PLUGIN);
-    mkdirSync(join(cluster.directory, "ocf", "own"), { recursive: true });
-    writeFileSync(join(cluster.directory, "ocf", "own", "machine"), SCRIPT, { mode: 0o755 });
   }
 
-  static async begin(t: TestContext, provider: string, losesNodes = false): Promise<Lab> {
-    const config = provider === "systole" ? { plugins: ["../machine.ts"] } : { agentFolders: ["../ocf"] };
-    const lab = new Lab(await Cluster.create(t, { losesNodes, config }), provider);
-    for (const node of lab.cluster.nodes) lab.cluster.start(node);
-    await lab.cluster.together(...lab.cluster.nodes);
+  static async begin(cluster: Cluster, id: string, provider: string): Promise<Lab> {
+    const lab = new Lab(cluster, id, provider);
     await lab.prefer("n1");
     await lab.runsOn("n1");
     return lab;
   }
 
   /** Configures the machine's preferred node. */
-  async prefer(name: string, patience = "4s"): Promise<void> {
+  async prefer(name: string, patience = "90s"): Promise<void> {
     const operation = (verb: string, timeout: string) =>
       `<op id="vm-${verb}" name="${verb}" interval="0" timeout="${timeout}"/>`;
     const operations = `<op id="vm-monitor" name="monitor" interval="10s" timeout="20s"/>${operation("migrate_to", patience)}${operation("migrate_from", patience)}`;
     const parameters = `<instance_attributes id="vm-i">${pairs("vm", { directory: this.#directory })}</instance_attributes>`;
     const meta = `<meta_attributes id="vm-m">${pairs("vm-m", { "allow-migrate": "true" })}</meta_attributes>`;
-    const resources = `<primitive id="vm" class="ocf" provider="${this.#provider}" type="machine">${meta}${parameters}<operations>${operations}</operations></primitive>`;
-    const constraints = `<rsc_location id="where" rsc="vm" node="${name}" score="50"/>`;
+    const resources = `<primitive id="${this.id}" class="ocf" provider="${this.#provider}" type="machine">${meta}${parameters}<operations>${operations}</operations></primitive>`;
+    const constraints = `<rsc_location id="where" rsc="${this.id}" node="${name}" score="50"/>`;
     await this.cluster.give(this.#witness, configuration(this.cluster, { resources, constraints }));
+  }
+
+  async stop(): Promise<void> {
+    const { code, err } = await this.cluster.systole(this.#witness, "resource", "stop", this.id, "--wait");
+    assert.equal(code, 0, err);
   }
 
   get #witness(): ClusterNode {
@@ -124,7 +125,7 @@ class Lab {
 
   /** Waits until the machine counts on that node and the cluster is idle. */
   async runsOn(name: string): Promise<void> {
-    await this.cluster.runs(this.#witness, "vm", (on) => on === name);
+    await this.cluster.runs(this.#witness, this.id, (on) => on === name);
     await eventually(() => this.counted().at(-1)?.node === name, `it counts on ${name}`);
   }
 
@@ -162,42 +163,39 @@ class Lab {
   }
 }
 
-for (const provider of ["systole", "own"]) {
-  const kind = provider === "systole" ? "plugin" : "script";
-  test(`a machine moves live (${kind}); when it cannot, it is started anew, and never runs twice`, async (t) => {
-    const lab = await Lab.begin(t, provider);
-    const begin = lab.cluster.watch.events.length;
-    await lab.prefer("n2");
-    // An earlier change would abort the migration with a restart.
-    await lab.cluster.event(
-      "the source's stop",
-      begin,
-      ({ code, resource }) => code === "stop-done" && resource === "vm",
-    );
-    await lab.runsOn("n2");
-    assert.equal(lab.story(), "n1, goes on on n2");
+/** A machine moves live. When it cannot, it is restarted. */
+async function migrations(lab: Lab): Promise<void> {
+  const begin = lab.cluster.watch.events.length;
+  await lab.prefer("n2");
+  // An earlier change would abort the migration with a restart.
+  await lab.cluster.event(
+    "the source's stop",
+    begin,
+    ({ code, resource }) => code === "stop-done" && resource === lab.id,
+  );
+  await lab.runsOn("n2");
+  assert.equal(lab.story(), "n1, goes on on n2");
 
-    for (const how of ["refuse-to", "refuse-from", "hang-to", "hang-from"]) {
-      const [target, parts] = [lab.story().endsWith("n2") ? "n1" : "n2", lab.story()];
-      const since = lab.cluster.watch.events.length;
-      lab.misbehave(how, true);
-      await lab.prefer(target);
-      const failed = await lab.cluster.event(
-        `${how} fails`,
-        since,
-        ({ code, resource }) => resource === "vm" && /failed/.test(code),
-      );
-      assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /timed out/);
-      lab.misbehave(how, false);
-      await lab.cluster.runs(lab.cluster.node("n3"), "vm");
-      await lab.runsOn(target);
-      assert.equal(lab.story(), `${parts}, ${target}`, how);
-    }
-  });
+  for (const how of ["refuse-to", "refuse-from", "hang-to", "hang-from"]) {
+    const [target, parts] = [lab.story().endsWith("n2") ? "n1" : "n2", lab.story()];
+    const since = lab.cluster.watch.events.length;
+    lab.misbehave(how, true);
+    await lab.prefer(target, how.startsWith("hang") ? "4s" : undefined);
+    const failed = await lab.cluster.event(
+      `${how} fails`,
+      since,
+      ({ code, resource }) => resource === lab.id && /failed/.test(code),
+    );
+    assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /timed out/);
+    lab.misbehave(how, false);
+    await lab.cluster.runs(lab.cluster.node("n3"), lab.id);
+    await lab.runsOn(target);
+    assert.equal(lab.story(), `${parts}, ${target}`, how);
+  }
 }
 
-test("a node that dies during a migration is fenced before the machine is restarted", async (t) => {
-  const lab = await Lab.begin(t, "systole", true);
+/** A node that dies during a migration is fenced before the machine is restarted. */
+async function nodeLosses(lab: Lab): Promise<void> {
   const { cluster } = lab;
   // First the source node, then the target.
   for (const [how, target, victim] of [
@@ -206,13 +204,13 @@ test("a node that dies during a migration is fenced before the machine is restar
   ] as const) {
     const [since, parts] = [cluster.watch.events.length, lab.story()];
     lab.misbehave(how, true);
-    await lab.prefer(target, "90s");
+    await lab.prefer(target);
     const half = how === "hang-to" ? "migrate_to" : "migrate_from";
-    await cluster.event(`${half} begins`, since, ({ code, resource }) => code === half && resource === "vm");
+    await cluster.event(`${half} begins`, since, ({ code, resource }) => code === half && resource === lab.id);
     await cluster.powerOff(cluster.node(victim));
     await cluster.event("the fence", since, ({ code, node }) => code === "fenced" && node === victim);
     lab.misbehave(how, false);
-    const home = await cluster.runs(cluster.node("n3"), "vm", (on) => on !== victim);
+    const home = await cluster.runs(cluster.node("n3"), lab.id, (on) => on !== victim);
     await lab.runsOn(home);
     assert.equal(lab.story(), `${parts}, ${home}`, how);
     await lab.prefer(home);
@@ -220,5 +218,26 @@ test("a node that dies during a migration is fenced before the machine is restar
     await cluster.together(...cluster.nodes);
     await lab.runsOn(home);
     assert.equal(lab.story(), `${parts}, ${home}`, "it stays where it is");
+  }
+}
+
+test("a migrating machine never runs twice", async (t) => {
+  const cluster = await Cluster.create(t, { config: { plugins: ["../machine.ts"], agentFolders: ["../ocf"] } });
+  writeFileSync(join(cluster.directory, "machine.ts"), PLUGIN);
+  mkdirSync(join(cluster.directory, "ocf", "own"), { recursive: true });
+  writeFileSync(join(cluster.directory, "ocf", "own", "machine"), SCRIPT, { mode: 0o755 });
+  await cluster.startAll();
+
+  // Each scenario has its own resource, so that it inherits no failures.
+  for (const [name, id, provider, scenario] of [
+    ["with a plugin", "vm1", "systole", migrations],
+    ["with a script", "vm2", "own", migrations],
+    ["when a node dies", "vm3", "systole", nodeLosses],
+  ] as const) {
+    await t.test(name, async () => {
+      const lab = await Lab.begin(cluster, id, provider);
+      await scenario(lab);
+      await lab.stop();
+    });
   }
 });

@@ -1,4 +1,4 @@
-// Tests daily operations and common failures through the built CLI: stopping nodes, crashing services, failed starts and stops, and custom plugins.
+// Tests daily operations and common failures through the CLI: stopping nodes, crashing services, failed starts and stops, and custom plugins.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,6 +7,7 @@ import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
 
 /** A user-written agent whose stop fails while the file `stubborn` exists. */
 const OWN_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -39,12 +40,18 @@ const FAILING = [
 const parameters = (id: string, values: Readonly<Record<string, string>>): string =>
   `<instance_attributes id="${id}-parameters">${pairs(id, values)}</instance_attributes>`;
 
-/** Three nodes in one view with this configuration. */
+interface Trio {
+  readonly cluster: Cluster;
+  readonly one: ClusterNode;
+  readonly two: ClusterNode;
+  readonly three: ClusterNode;
+}
+
+/** Three nodes in one view. */
 async function begin(
   t: Parameters<typeof Cluster.create>[0],
-  wanted: (cluster: Cluster) => string,
-  config: Readonly<Record<string, unknown>> = {},
-): Promise<{ cluster: Cluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
+  config: Readonly<Record<string, unknown>>,
+): Promise<Trio> {
   const cluster = await Cluster.create(t, { losesNodes: true, config });
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
@@ -53,13 +60,12 @@ async function begin(
   mkdirSync(join(cluster.directory, "marks"));
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(one, two, three);
-  await cluster.give(one, wanted(cluster));
   return { cluster, one, two, three };
 }
 
 /** Runs a command that must succeed, and returns its output. */
 async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
-  const output = await cluster.systole(node, ...args);
+  const output = await runCommand(cluster, node, ...args);
   assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
   return output.out;
 }
@@ -79,12 +85,11 @@ async function processOf(cluster: Cluster, node: ClusterNode): Promise<number> {
   return pid ?? 0;
 }
 
-test("an operator's day: stop, standby, maintenance, moves, a dying service, cleanup", async (t) => {
+/** An operator's day: stop, standby, maintenance, moves, a dying service, cleanup. */
+async function dailyOperations({ cluster, one, two, three }: Trio): Promise<void> {
   const prefer = `<rsc_location id="prefer" rsc="app" node="n2" score="50"/>`;
   const meta = `<meta_attributes id="app-meta">${pairs("app-meta", { "migration-threshold": "2" })}</meta_attributes>`;
-  const { cluster, one, two, three } = await begin(t, (of) =>
-    configuration(of, { constraints: prefer, resources: dummy("app", "300ms", meta) }),
-  );
+  await cluster.give(one, configuration(cluster, { constraints: prefer, resources: dummy("app", "300ms", meta) }));
   const on = (name: string): Promise<string> => cluster.runs(one, "app", (where) => where === name);
   await on("n2");
 
@@ -164,19 +169,16 @@ test("an operator's day: stop, standby, maintenance, moves, a dying service, cle
   assert.deepEqual(await processesOf(cluster, two, "sleep infinity"), []);
   await mustRun(cluster, one, "resource", "start", "app");
   await on("n2");
-});
+}
 
-test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a failed stop is fenced", async (t) => {
+/** Mistakes: unknown agents, mistyped parameters, a plugin that throws; a failed stop is fenced. */
+async function mistakes({ cluster, one }: Trio): Promise<void> {
   const own = (directory: string): string =>
     `<primitive id="own" class="ocf" provider="systole" type="own">${parameters("own", { directory })}<operations><op id="own-monitor" name="monitor" interval="1s"/></operations></primitive>`;
   const wrong = `<primitive id="wrong" class="ocf" provider="systole" type="dummy">${parameters("wrong", { dellay: "1s" })}</primitive>`;
   const ghost = `<primitive id="ghost" class="ocf" provider="systole" type="dumy"/>`;
   const marks = (cluster: Cluster): string => join(cluster.directory, "marks");
-  const { cluster, one } = await begin(
-    t,
-    (of) => configuration(of, { resources: dummy("app") + own(marks(of)) + wrong + ghost }),
-    { plugins: ["../own.ts", "../broken.ts"] },
-  );
+  await cluster.give(one, configuration(cluster, { resources: dummy("app") + own(marks(cluster)) + wrong + ghost }));
   await cluster.runs(one, "app");
   await cluster.runs(one, "own");
   const status = await mustRun(cluster, one, "status");
@@ -198,7 +200,10 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
   assert.match(await mustRun(cluster, one, "cib", "apply", file, "--force"), /Applied/);
   await cluster.event("app refused", mistake, (event) => event.code === "start-failed" && event.resource === "app");
   await cluster.until("rest", () => (cluster.status(one)?.transition === undefined ? true : undefined));
-  assert.match(await mustRun(cluster, one, "status"), /app: start .*parameter delay must be a length of time/);
+  await eventually(
+    async () => /app: start .*parameter delay must be a length of time/.test(await mustRun(cluster, one, "status")),
+    "the status names the failed start",
+  );
   assert.deepEqual(
     cluster.watch.events.slice(mistake).filter((event) => event.kind === "fence"),
     [],
@@ -225,15 +230,18 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
     (event) => event.code === "start-done" && event.resource === "own",
   );
   assert.ok(started.node !== victim.name && started.epochMs >= fenced.epochMs);
-});
+}
 
-test("with a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy", async (t) => {
+/** With a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy. Begins with n3 off. */
+async function failingDevices({ cluster, one, two, three }: Trio): Promise<void> {
   const device = (of: Cluster, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
   const give = (of: Cluster, mode: string): string =>
     configuration(of, { fencing: device(of, mode), constraints: prefer, options: { "stonith-timeout": "1500ms" } });
-  const { cluster, one, two, three } = await begin(t, (of) => give(of, "fail"));
+  await cluster.give(one, give(cluster, "fail"));
+  cluster.start(three);
+  await cluster.together(one, two, three);
   await cluster.runs(one, "app", (where) => where === "n3");
   const since = cluster.watch.events.length;
   await cluster.powerOff(three);
@@ -260,7 +268,7 @@ test("with a fence device that refuses, misreports or hangs, nothing starts else
   await cluster.give(one, give(cluster, "fail"));
   assert.match(await mustRun(cluster, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, as confirmed by/);
   await cluster.runs(one, "app", (where) => where !== "n3");
-});
+}
 
 /** A conventional fence agent. Each plug is a file that exists while the power is off. */
 const FENCE_AGENT = `#!/bin/sh
@@ -276,19 +284,34 @@ case $action in
 esac
 `;
 
-test("a third-party fence agent powers off a lost node, and its services start elsewhere", async (t) => {
-  const settings = parameters("power", { pcmk_host_map: "n1:11;n2:12;n3:13" });
-  const fencing = `<primitive id="power" class="stonith" type="fence_file">${settings}</primitive>`;
+/** A third-party fence agent powers off a lost node, and its services start elsewhere. */
+async function thirdPartyAgent({ cluster, one, two, three }: Trio): Promise<void> {
+  const settings = parameters("plugs", { pcmk_host_map: "n1:11;n2:12;n3:13" });
+  const fencing = `<primitive id="plugs" class="stonith" type="fence_file">${settings}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
   const give = (of: Cluster): string => {
     mkdirSync(join(of.directory, "sbin"));
     writeFileSync(join(of.directory, "sbin", "fence_file"), FENCE_AGENT, { mode: 0o755 });
     return configuration(of, { fencing, constraints: prefer });
   };
-  const { cluster, one, two, three } = await begin(t, give, { fenceFolders: ["../sbin"] });
+  await cluster.give(one, give(cluster));
   await cluster.runs(one, "app", (where) => where === "n3");
   await cluster.powerOff(three);
   await cluster.together(one, two);
   await cluster.runs(one, "app", (where) => where !== "n3");
   assert.match(readFileSync(join(cluster.directory, "marks", "switched"), "utf8"), /^off 13\n/);
+}
+
+test("daily operations, mistakes, and a failed stop that is fenced", async (t) => {
+  const trio = await begin(t, { plugins: ["../own.ts", "../broken.ts"] });
+
+  await dailyOperations(trio);
+  await mistakes(trio);
+});
+
+test("services fail over after a third-party fence agent succeeds, and not while a device fails", async (t) => {
+  const trio = await begin(t, { fenceFolders: ["../sbin"] });
+
+  await thirdPartyAgent(trio);
+  await failingDevices(trio);
 });

@@ -46,13 +46,13 @@ async function runsEverywhere(cluster: Cluster, summary: string): Promise<void> 
   }
 }
 
-async function began(t: Parameters<typeof Cluster.create>[0], nodes = 3) {
+async function began(t: Parameters<typeof Cluster.create>[0], nodes: number) {
   const cluster = await Cluster.create(t, { nodes });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
   const [one] = cluster.nodes;
   assert.ok(one);
-  await cluster.give(one, configuration(cluster));
+  await cluster.give(one, configuration(cluster, { resources: "" }));
   mkdirSync(join(cluster.directory, "marks"));
   const write = (file: string, text: string): void => writeFileSync(join(cluster.directory, file), text);
   write("first.ts", lamp("first"));
@@ -79,9 +79,30 @@ async function litLamp({ cluster, one, run }: Awaited<ReturnType<typeof began>>)
   return cluster.node(await cluster.runs(one, "light"));
 }
 
+/** A resource that was configured before its plugin was added starts automatically. */
+async function latePlugin({ cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<void> {
+  const made = await cluster.systole(undefined, "new", "resource-agent", "blinker");
+  assert.equal(made.code, 0, made.err);
+  const file = join(cluster.directory, "marks/blinker");
+  const blinker = `<primitive id="blink" class="ocf" provider="systole" type="blinker"><instance_attributes id="blink-p"><nvpair id="blink-p-f" name="file" value="${file}"/></instance_attributes></primitive>`;
+  writeFileSync(join(cluster.directory, "cib.xml"), `<cib>${configuration(cluster, { resources: blinker })}</cib>`);
+  const applied = await cluster.systole(one, "cib", "apply", "cib.xml");
+  assert.equal(applied.code, 0, applied.err);
+  assert.match(applied.out + applied.err, /blinker/, "it is said that the plugin is missing");
+  await cluster.until("each node has said that it cannot run it", () => {
+    const failed = cluster.status(one)?.failedOperations.filter(({ resource }) => resource === "blink");
+    return failed?.length === cluster.nodes.length || undefined;
+  });
+  await run(0, one, "add", "./blinker", "--yes");
+  await cluster.runs(one, "blink");
+  assert.deepEqual(cluster.status(one)?.failedOperations, []);
+}
+
 test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
   const begun = await began(t, 2);
   const { cluster, run } = begun;
+  await t.test("a resource waits for its plugin", () => latePlugin(begun));
+
   const home = await litLamp(begun);
   await runsEverywhere(cluster, "first");
   for (const node of cluster.nodes)
@@ -148,25 +169,6 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
     .filter(({ kind, resource }) => kind === "operation" && resource === "light");
   assert.deepEqual(operations, [], "no operation but monitors, and those said nothing new");
   assert.equal(await cluster.runs(home, "light"), home.name);
-});
-
-test("a resource that was configured before its plugin was added starts automatically", async (t) => {
-  const { cluster, one, run } = await began(t);
-  const made = await cluster.systole(undefined, "new", "resource-agent", "blinker");
-  assert.equal(made.code, 0, made.err);
-  const file = join(cluster.directory, "marks/blinker");
-  const blinker = `<primitive id="light" class="ocf" provider="systole" type="blinker"><instance_attributes id="light-p"><nvpair id="light-p-f" name="file" value="${file}"/></instance_attributes></primitive>`;
-  writeFileSync(join(cluster.directory, "cib.xml"), `<cib>${configuration(cluster, { resources: blinker })}</cib>`);
-  const applied = await cluster.systole(one, "cib", "apply", "cib.xml");
-  assert.equal(applied.code, 0, applied.err);
-  assert.match(applied.out + applied.err, /blinker/, "it is said that the plugin is missing");
-  await cluster.until("each node has said that it cannot run it", () => {
-    const failed = cluster.status(one)?.failedOperations.filter(({ resource }) => resource === "light");
-    return failed?.length === cluster.nodes.length || undefined;
-  });
-  await run(0, one, "add", "./blinker", "--yes");
-  await cluster.runs(one, "light");
-  assert.deepEqual(cluster.status(one)?.failedOperations, []);
 });
 
 test("under systole dev a file change is live at once, an error changes nothing, and the resource keeps running", async (t) => {

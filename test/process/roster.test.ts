@@ -13,6 +13,8 @@ import { eventually } from "../eventually.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { keyFileOf, memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "./three-of-four.ts";
 
+type Machines = Awaited<ReturnType<typeof threeOfFour>>;
+
 async function cibOf(cluster: Cluster, node: ClusterNode) {
   return (await cluster.client(node).call("cib-query", {})).element;
 }
@@ -93,8 +95,8 @@ test("a node that missed an addition lets the new node in after a restart of all
   await eventually(() => stateOf(cluster, one, "n5") === "offline", "n5 counts as down");
 });
 
-test("neither member add nor member remove marks an unseen node as down", async (t) => {
-  const { cluster, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
+/** Neither member add nor member remove marks an unseen node as down. */
+async function unseenNode({ cluster, one, two, three }: Machines): Promise<void> {
   await killAll(cluster, one, two, three);
   for (const node of [one, two]) cluster.start(node);
   await cluster.together(one, two);
@@ -104,10 +106,10 @@ test("neither member add nor member remove marks an unseen node as down", async 
   assert.doesNotMatch(await mustRun(cluster, one, "cib", "query"), /<node_state id="3"/);
   await mustRun(cluster, one, "fence", "confirm", "n3", "--yes");
   await mustRun(cluster, one, "member", "remove", "n3");
-});
+}
 
-test("a node that rejoins before the new node starts works with the new list, and writes its file once it can", async (t) => {
-  const { cluster, one, two, three, four } = await threeOfFour(t);
+/** A node that rejoins before the new node starts works with the new list, and writes its file once it can. */
+async function lateFile({ cluster, one, two, three, four }: Machines): Promise<void> {
   await stop(cluster, three);
   await cluster.together(one, two);
   assert.match(await mustRun(cluster, one, ...memberAddArgs("n4", 4)), /^n3: offline/);
@@ -124,71 +126,74 @@ test("a node that rejoins before the new node starts works with the new list, an
   await eventually(async () => pendingRosterChanges(await cibOf(cluster, one)).length === 0, "the file of n3");
   assert.deepEqual(namesIn(three), ["n1", "n2", "n3", "n4"]);
   assert.equal(rosterOf(await cibOf(cluster, one))?.nodes.length, 4);
+}
+
+/** A key change interrupted by a restart of all nodes completes by itself, with one key everywhere. */
+async function interruptedKeyChange({ cluster, one, two, three }: Machines): Promise<void> {
+  const nodes = [one, two, three];
+  const changing = cluster.systole(two, "key", "change");
+  // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
+  const before = keyFingerprint(readKeyFile(keyFileOf(one)));
+  const hasBegun = () => existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
+  let isOver = false;
+  void changing.then(() => {
+    isOver = true;
+  });
+  while (!hasBegun() && !isOver) await setImmediate();
+  assert.ok(hasBegun());
+  await killAll(cluster, ...nodes);
+  for (const node of nodes) cluster.start(node);
+  await cluster.together(...nodes);
+  const { change } = await eventually(async () => {
+    const state = keyStateOf(await cibOf(cluster, one));
+    return !isUnderWay(state.change) && state;
+  }, "the end of the change");
+  const wanted = change?.phase === "done" ? change.fingerprint : before;
+  for (const node of nodes) {
+    assert.equal(keyFingerprint(readKeyFile(keyFileOf(node))), wanted);
+    await eventually(() => !["next", "last"].some((end) => existsSync(`${keyFileOf(node)}.${end}`)), "one key file");
+  }
+  await mustRun(cluster, three, "key", "change");
+  await eventually(async () => !isUnderWay(keyStateOf(await cibOf(cluster, one)).change), "the end of the next change");
+}
+
+/** A newer invitation on any node, or a new key, revokes a token. A token is read from stdin or a file. */
+async function tokens({ cluster, one, two }: Machines): Promise<void> {
+  const invite = async (node: ClusterNode) =>
+    JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
+  const directory = join(cluster.directory, "new");
+  const machine = ["--node", "new", "--dir", directory, "--no-start"];
+  const flags = [...machine, "--address", "127.0.0.1:7001", "--address", "127.0.0.1:7002"];
+  const joins = async (...words: string[]) =>
+    (await cluster.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
+
+  const first = await invite(one);
+  const second = await invite(two);
+  assert.equal(await joins(first), false);
+  await mustRun(cluster, one, "key", "change");
+  assert.equal(await joins(second), false);
+  assert.doesNotMatch(await mustRun(cluster, one, "member", "list"), /new/);
+
+  const file = join(cluster.directory, "token");
+  writeFileSync(file, `\ufeff${await invite(one)}\r\n`);
+  assert.equal(await joins(file, "--token-file", file), false, "two tokens");
+  assert.equal(await joins("--token-file", "/dev/zero"), false);
+  assert.equal(await joins("--token-file", file), true);
+  const again = flags.map((flag) => (flag === directory ? `${directory}-again` : flag));
+  execFileSync(process.execPath, [PROGRAM, "cluster", "join", "-", ...again], { input: readFileSync(file) });
+  assert.ok(existsSync(join(`${directory}-again`, "node.json")));
+}
+
+test("after a restart of all, a key change completes, and an unseen node is not marked as down", async (t) => {
+  const machines = await threeOfFour(t, { "dc-deadtime": "10min" });
+
+  await interruptedKeyChange(machines);
+  await unseenNode(machines);
 });
 
-test("keys and tokens", async (t) => {
-  const { cluster, one, two, three } = await threeOfFour(t);
+test("a node is added while another is away, and a further one joins only with a valid token", async (t) => {
+  const machines = await threeOfFour(t);
 
-  await t.test(
-    "a key change interrupted by a restart of all nodes completes by itself, with one key everywhere",
-    async () => {
-      const nodes = [one, two, three];
-      const changing = cluster.systole(two, "key", "change");
-      // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
-      const before = keyFingerprint(readKeyFile(keyFileOf(one)));
-      const hasBegun = () =>
-        existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
-      let isOver = false;
-      void changing.then(() => {
-        isOver = true;
-      });
-      while (!hasBegun() && !isOver) await setImmediate();
-      assert.ok(hasBegun());
-      await killAll(cluster, ...nodes);
-      for (const node of nodes) cluster.start(node);
-      await cluster.together(...nodes);
-      const { change } = await eventually(async () => {
-        const state = keyStateOf(await cibOf(cluster, one));
-        return !isUnderWay(state.change) && state;
-      }, "the end of the change");
-      const wanted = change?.phase === "done" ? change.fingerprint : before;
-      for (const node of nodes) {
-        assert.equal(keyFingerprint(readKeyFile(keyFileOf(node))), wanted);
-        await eventually(
-          () => !["next", "last"].some((end) => existsSync(`${keyFileOf(node)}.${end}`)),
-          "one key file",
-        );
-      }
-      await mustRun(cluster, three, "key", "change");
-    },
-  );
-
-  await t.test(
-    "a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file",
-    async () => {
-      const invite = async (node: ClusterNode) =>
-        JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
-      const directory = join(cluster.directory, "new");
-      const machine = ["--node", "new", "--dir", directory, "--no-start"];
-      const flags = [...machine, "--address", "127.0.0.1:7001", "--address", "127.0.0.1:7002"];
-      const joins = async (...words: string[]) =>
-        (await cluster.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
-
-      const first = await invite(one);
-      const second = await invite(two);
-      assert.equal(await joins(first), false);
-      await mustRun(cluster, one, "key", "change");
-      assert.equal(await joins(second), false);
-      assert.doesNotMatch(await mustRun(cluster, one, "member", "list"), /new/);
-
-      const file = join(cluster.directory, "token");
-      writeFileSync(file, `\ufeff${await invite(one)}\r\n`);
-      assert.equal(await joins(file, "--token-file", file), false, "two tokens");
-      assert.equal(await joins("--token-file", "/dev/zero"), false);
-      assert.equal(await joins("--token-file", file), true);
-      const again = flags.map((flag) => (flag === directory ? `${directory}-again` : flag));
-      execFileSync(process.execPath, [PROGRAM, "cluster", "join", "-", ...again], { input: readFileSync(file) });
-      assert.ok(existsSync(join(`${directory}-again`, "node.json")));
-    },
-  );
+  await lateFile(machines);
+  await tokens(machines);
 });

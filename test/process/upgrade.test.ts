@@ -95,50 +95,30 @@ async function upgradeOneByOne(cluster: Cluster, earlier: string, featureLevel: 
   assert.deepEqual(await otherReleases(cluster, one), []);
 }
 
-for (const { name, featureLevel } of RELEASES) {
-  const skip = releaseMissing(name);
-
-  test(`nodes of ${name} and of this release form one cluster, and each fences the other`, { skip }, async (t) => {
-    const earlier = releaseProgram(name);
-    for (let attempt = 1; ; attempt += 1) {
-      const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
-      try {
-        return await upgradeOneByOne(cluster, earlier, featureLevel);
-      } catch (error) {
-        const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
-        if (name !== "ebed24a" || !isReleasedDefect || attempt === ATTEMPTS) throw error;
-        t.diagnostic(`repeated: a node of ebed24a exited by its known defect in attempt ${attempt} of ${ATTEMPTS}`);
-        for (const node of cluster.nodes) await cluster.powerOff(node);
-      }
-    }
-  });
-}
-
-test("a node restarts while its services keep running, and the others are managed meanwhile", async (t) => {
-  const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: 2_000 } });
+/** A node restarts while its services keep running, and the others are managed meanwhile. */
+async function restartWithServices(cluster: Cluster): Promise<void> {
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of cluster.nodes) cluster.start(node);
-  await cluster.together(...cluster.nodes);
+
   const home = (id: string, node: ClusterNode) =>
     `<rsc_location id="home-${id}" rsc="${id}" node="${node.name}" score="50"/>`;
-  const resources = `${dummy("stays")}${dummy("other", "500ms")}`;
+  const resources = `${dummy("stays")}${dummy("other")}`;
   await cluster.give(
     one,
-    configuration(cluster, { resources, constraints: home("stays", three) + home("other", two) }),
+    configuration(cluster, { resources, constraints: home("stays", two) + home("other", three) }),
   );
-  await cluster.runs(one, "stays", (on) => on === "n3");
-  await cluster.runs(one, "other", (on) => on === "n2");
+  await cluster.runs(one, "stays", (on) => on === "n2");
+  await cluster.runs(one, "other", (on) => on === "n3");
 
   const since = cluster.watch.events.length;
-  const stopped = await cluster.systole(three, "stop", "--keep-services");
+  const stopped = await cluster.systole(two, "stop", "--keep-services");
   assert.equal(stopped.code, 0, stopped.err);
-  await cluster.together(one, two);
+  await cluster.together(one, three);
   const moved = await cluster.systole(one, "resource", "move", "other", "n1");
   assert.equal(moved.code, 0, moved.err);
-  cluster.start(three);
+  cluster.start(two);
   await cluster.together(...cluster.nodes);
-  await cluster.runs(one, "stays", (on) => on === "n3");
+  await cluster.runs(one, "stays", (on) => on === "n2");
   const status = await cluster.systole(one, "status");
   assert.doesNotMatch(status.out, /maintenance/);
   const about = cluster.watch.events
@@ -148,8 +128,31 @@ test("a node restarts while its services keep running, and the others are manage
   assert.ok(!cluster.watch.events.slice(since).some(({ code }) => /fence/.test(code)));
 
   // It does not come back.
-  assert.equal((await cluster.systole(three, "stop", "--keep-services")).code, 0);
-  const fenced = await cluster.systole(one, "fence", "n3", "--yes");
+  assert.equal((await cluster.systole(two, "stop", "--keep-services")).code, 0);
+  const fenced = await cluster.systole(one, "fence", "n2", "--yes");
   assert.equal(fenced.code, 0, fenced.err);
-  await cluster.runs(one, "stays", (on) => on !== "n3");
-});
+  await cluster.runs(one, "stays", (on) => on !== "n2");
+}
+
+for (const { name, featureLevel } of RELEASES) {
+  const skip = releaseMissing(name);
+
+  test(`nodes of ${name} and of this release form one cluster, and each fences the other`, { skip }, async (t) => {
+    const earlier = releaseProgram(name);
+    for (let attempt = 1; ; attempt += 1) {
+      const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
+      try {
+        await upgradeOneByOne(cluster, earlier, featureLevel);
+
+        // All nodes run this release now, so once is enough.
+        if (name === RELEASES.at(-1)?.name) await restartWithServices(cluster);
+        return;
+      } catch (error) {
+        const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
+        if (name !== "ebed24a" || !isReleasedDefect || attempt === ATTEMPTS) throw error;
+        t.diagnostic(`repeated: a node of ebed24a exited by its known defect in attempt ${attempt} of ${ATTEMPTS}`);
+        for (const node of cluster.nodes) await cluster.powerOff(node);
+      }
+    }
+  });
+}
