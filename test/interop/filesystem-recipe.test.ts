@@ -15,13 +15,15 @@ const skip = requires("namespaces", "overlays", {
   arping: "iputils-arping",
 });
 
+const TWO_NODES = { quorum: { twoNode: true } };
+
 function defineTests(): void {
   test("the recipe of filesystem", async (t) => {
     const fixture = new FilesystemFixture();
     // The link that udev would make, in a private layer over /dev.
     fixture.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
       mkdir -p /dev/disk/by-label; ln -sf ${fixture.disk("site")} /dev/disk/by-label/site`);
-    const cluster = await recipeCluster(t).finally(() => t.after(() => fixture.close()));
+    const cluster = await recipeCluster(t, 2, TWO_NODES).finally(() => t.after(() => fixture.close()));
     const served = async (text: string): Promise<void> =>
       assert.equal(
         await eventually(() => cluster.sh("client", "curl -fsS --max-time 2 http://192.0.2.10/page"), "the page"),
@@ -33,7 +35,7 @@ function defineTests(): void {
     await cluster.sh(first, "echo one > /srv/site/page");
     await served("one");
 
-    const second = cluster.node(first.name === "n2" ? "n3" : "n2");
+    const second = cluster.node(first.name === "n2" ? "n1" : "n2");
     await cluster.sh(first, `systole resource move site-disk ${second.name} --wait`);
     await served("one");
     assert.notEqual((await cluster.attempt(first, "mountpoint /srv/site")).code, 0);

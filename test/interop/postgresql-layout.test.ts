@@ -20,7 +20,8 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
 }, async (t) => {
   const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const [one, two] = [cluster.node("n1"), cluster.node("n2")];
-  const sql = (node: ClusterNode, text: string) => cluster.sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
+  const sql = (node: ClusterNode, text: string) =>
+    cluster.sh(node, `runuser -u postgres -- ${BINARIES}/psql -XAtqc "${text}"`);
   const shows = (pattern: RegExp) =>
     eventually(
       async () => assert.match(await cluster.sh(one, "systole status"), pattern) ?? true,

@@ -14,6 +14,8 @@ const skip = requires("namespaces", "overlays", {
   arping: "iputils-arping",
 });
 const DATA = "/var/lib/postgresql/15/main";
+/** The `psql` in PATH is a Perl wrapper, too costly for polling. */
+const PSQL = "/usr/lib/postgresql/15/bin/psql";
 const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr 192.0.2.1-192.0.2.3 drop'`;
 
 test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
@@ -24,7 +26,7 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   const sql = (text: string) =>
     cluster.sh(
       "client",
-      `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
+      `PGPASSWORD=my-password ${PSQL} -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
     );
   const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
@@ -52,7 +54,7 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await cluster.sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
   assert.equal((await promotedOn(cluster, one, 3)).name, "n2");
   await eventually(() => sql("INSERT INTO patients VALUES (2)").then(() => true), "a write after the switchover");
-  const lastId = `runuser -u postgres -- psql -XAtc 'SELECT max(id) FROM patients'`;
+  const lastId = `runuser -u postgres -- ${PSQL} -XAtc 'SELECT max(id) FROM patients'`;
   await eventually(async () => (await cluster.sh(three, lastId)) === "2", "that write on n3");
 
   // From here on, only n1 confirms commits.

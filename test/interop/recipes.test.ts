@@ -16,6 +16,8 @@ const skip = requires("namespaces", "overlays", {
   ping: "iputils-ping",
 });
 
+const TWO_NODES = { quorum: { twoNode: true } };
+
 /** For polling, while the address may lead nowhere. */
 const GET = "curl -fsS --max-time 2 http://192.0.2.10/";
 /** Must succeed at the first attempt. */
@@ -34,7 +36,7 @@ async function failOver(cluster: Cluster, resource: string): Promise<ClusterNode
 }
 
 test("the recipe of ip-address", { skip }, async (t) => {
-  const cluster = await recipeCluster(t);
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
   const ping = "ping -c 1 -W 1 192.0.2.10 && ping -c 1 -W 1 2001:db8::10";
   await followRecipe(cluster, "docs/agents/ip-address.md");
   await clientSucceeds(cluster, ping);
@@ -44,7 +46,7 @@ test("the recipe of ip-address", { skip }, async (t) => {
 });
 
 test("the recipe of nginx", { skip }, async (t) => {
-  const cluster = await recipeCluster(t);
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
   await followRecipe(cluster, "docs/agents/nginx.md");
   await cluster.sh("client", GET_ONCE);
   const pidOn = (node: ClusterNode) => eventually(() => cluster.sh(node, "grep . /run/nginx.pid"), "nginx runs");
@@ -82,7 +84,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
 });
 
 test("the recipe of haproxy", { skip }, async (t) => {
-  const cluster = await recipeCluster(t);
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
   await cluster.sh("client", "ip address add 192.0.2.21/24 dev lan; ip address add 192.0.2.22/24 dev lan");
   const [program = "", ...words] = cluster.enter("client");
   const server = 'http.createServer((_, out) => out.end("backend")).listen(8080)';

@@ -13,7 +13,7 @@ function setFor(node: string, values: Values): string {
   return `<instance_attributes id="db-i-${node}">${rule}${pairs(`db-${node}`, values)}</instance_attributes>`;
 }
 
-/** A promotable clone `db-everywhere` of `db`, with notifications and two monitors per second. `own`: per-node values. */
+/** A promotable clone `db-everywhere` of `db`, with notifications and frequent monitors. `own`: per-node values. */
 export function promotable(type: string, values: Values, own: Readonly<Record<string, Values>> = {}): string {
   const sets = Object.entries(own).map(([node, each]) => setFor(node, each));
   const operation = (role: string, interval: string): string =>
@@ -21,7 +21,11 @@ export function promotable(type: string, values: Values, own: Readonly<Record<st
   const others = ["start", "promote", "demote", "stop"].map(
     (name) => `<op id="db-${name}" name="${name}" interval="0" timeout="90s"/>`,
   );
-  const operations = [operation("Promoted", "500ms"), operation("Unpromoted", "501ms"), ...others].join("");
+
+  // Each monitor of PostgreSQL starts processes.
+  const intervalMs = type === "postgresql" ? 2_000 : 500;
+  const monitors = [operation("Promoted", `${intervalMs}ms`), operation("Unpromoted", `${intervalMs + 1}ms`)];
+  const operations = [...monitors, ...others].join("");
   const meta = pairs("db-meta", { promotable: "true", notify: "true" });
   return `<clone id="db-everywhere"><meta_attributes id="db-meta">${meta}</meta_attributes><primitive id="db" class="ocf" provider="systole" type="${type}">${sets.join("")}<instance_attributes id="db-i">${pairs("db", values)}</instance_attributes><operations>${operations}</operations></primitive></clone>`;
 }

@@ -9,6 +9,8 @@ import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
 const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
+/** The `psql` in PATH is a Perl wrapper, too costly for polling. */
+const PSQL = "/usr/lib/postgresql/15/bin/psql";
 
 test("PostgreSQL loses no commit when two primaries in a row lose power with WAL that they have not sent", {
   skip: skip || requires({ pg_ctlcluster: "postgresql" }),
@@ -18,13 +20,13 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
   const sql = (text: string) =>
     cluster.sh(
       "client",
-      `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
+      `PGPASSWORD=my-password ${PSQL} -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`,
     );
   const commit = (id: number) => eventually(() => sql(`INSERT INTO patients VALUES (${id})`), `commit ${id}`);
   const crash = async (node: ClusterNode) => {
     cluster.networks?.cable(node.id, "service", false);
     const unsent = "SET synchronous_commit = local; INSERT INTO patients SELECT 0 FROM generate_series(1, 5000)";
-    await cluster.sh(node, `runuser -u postgres -- psql -Xqc '${unsent}'`);
+    await cluster.sh(node, `runuser -u postgres -- ${PSQL} -Xqc '${unsent}'`);
     await cluster.powerOff(node);
   };
   const powerOn = async (node: ClusterNode) => {
@@ -45,7 +47,7 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
   await commit(3);
   await powerOn(second);
   await promotedOn(cluster, one, 3);
-  const ids = `runuser -u postgres -- psql -XAtc 'SELECT array_agg(DISTINCT id) FROM patients'`;
+  const ids = `runuser -u postgres -- ${PSQL} -XAtc 'SELECT array_agg(DISTINCT id) FROM patients'`;
   for (const node of cluster.nodes)
     await eventually(
       async () => assert.equal(await cluster.sh(node, ids), "{1,2,3}") ?? true,

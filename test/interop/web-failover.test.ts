@@ -55,7 +55,7 @@ backend nginx
 }
 
 function primitive(id: string, type: string, values: Readonly<Record<string, string>>, meta = ""): string {
-  const operation = `<op id="${id}-monitor" name="monitor" interval="500ms" timeout="20s"/>`;
+  const operation = `<op id="${id}-monitor" name="monitor" interval="2s" timeout="20s"/>`;
   return `<primitive id="${id}" class="ocf" provider="systole" type="${type}">${meta}<instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes><operations>${operation}</operations></primitive>`;
 }
 
@@ -99,7 +99,7 @@ const skip = requires("namespaces", {
 });
 
 test("a web site moves with its disk and address when its node loses the network, or power", { skip }, async (t) => {
-  const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
+  const cluster = await Cluster.create(t, { networks: true });
   const directory = mkdtempSync(join(tmpdir(), "systole-site-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [one, two, three] = cluster.nodes;
