@@ -13,13 +13,12 @@ const BUSY_LOOPS = 12;
 const LIMIT_SECONDS = 80;
 /** Longer than the defaults of `mainSilenceMs` and `detectionTimeoutMs` together, so that a stalled node would be evicted. */
 const OBSERVATION_MS = 5_000;
-const DEFAULT_TIMEOUTS = { detectionTimeoutMs: undefined, heartbeatIntervalMs: undefined, persistTimeoutMs: undefined };
 
 test("a service fails over beside 12 busy loops, and no healthy node is evicted", {
   skip,
   timeout: LIMIT_SECONDS * 1_000,
 }, async (t) => {
-  const cluster = await Cluster.create(t, { config: DEFAULT_TIMEOUTS });
+  const cluster = await Cluster.create(t, { defaultTimeouts: true });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
 

@@ -24,13 +24,26 @@ const SHARDED = ["unit/", "property/", "golden/", "docs/", "sim/"];
 const SHARDS = 3 * availableParallelism();
 
 /** The kits locate a plugin's file from its code. */
-const UNBUNDLED = /^conformance\/(?!sandbox\/)/;
+const KITS = /^conformance\/(?!sandbox\/)/;
+/** They need threads and plugins from the sources, not from dist/. */
+const FROM_SOURCE = ["process/node/planner/planner.test.ts", "process/plugin-host/host.test.ts"];
 
 const ONLINE = ["interop/package.test.ts"];
 const REAL_DISK = ["process/os/atomic-file.test.ts"];
 
 /** They start first, so that none runs alone at the end, and have the long timeout. */
-const LONG: readonly string[] = [];
+const LONG = [
+  "interop/package.test.ts",
+  "interop/export-failover.test.ts",
+  "process/docs.test.ts",
+  "interop/front-ends.test.ts",
+  "interop/debian-package.test.ts",
+  "conformance/templates.test.ts",
+  "interop/postgresql.test.ts",
+  "interop/ocf-tester.test.ts",
+  "process/upgrade.test.ts",
+  "conformance/plugins.test.ts",
+];
 
 const TIMEOUT_MS = 600_000;
 const LONG_TIMEOUT_MS = 900_000;
@@ -40,7 +53,7 @@ function fileJob(file: string): Job {
     name: file,
     id: file.replace(/\.test\.ts$/, "").replaceAll("/", "."),
     files: [file],
-    bundled: !UNBUNDLED.test(file),
+    bundled: !KITS.test(file) && !isIn(file, FROM_SOURCE),
     isolated: isIn(file, [...SYSTEM, ...REAL_TIME]) && !isIn(file, [...ONLINE, ...REAL_DISK]),
     online: isIn(file, ONLINE),
     realTime: isIn(file, REAL_TIME),

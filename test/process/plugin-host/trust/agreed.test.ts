@@ -107,7 +107,8 @@ function start(
       node.cib = edited.cib;
       host.trust.lockChanged(node.cib);
       await host.trust.verify();
-      await host.list();
+      // Waits for the activation. `list` would also start every bundled plugin.
+      await host.describe("ocf:systole:lamp");
     },
     offer: (bytes) => host.trust.offer(bytes, []),
     monitor() {

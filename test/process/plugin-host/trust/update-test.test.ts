@@ -110,7 +110,8 @@ function start(t: TestContext, options: Partial<PluginHostOptions> = {}) {
     async agree(text: string, edits = addPluginEdits, isApproved = true): Promise<void> {
       const { kind, name, version } = await offer(text);
       change(edits(cib, kind, name, isApproved ? { ...version, grants: version.permissions } : version));
-      await host.list();
+      // Waits for the activation. `list` would also start every bundled plugin.
+      await host.describe(name);
     },
     async prove(text: string, more: Partial<ProofRequest> = {}) {
       const { kind, name, version } = await offer(text);
