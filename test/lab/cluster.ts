@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { change, runsOn } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../runtime/cli/demo/watch.ts";
@@ -240,6 +241,10 @@ export class Cluster<Kind extends Machine = Machine> {
 
   /** Waits until exactly these nodes all report one established primary view. */
   async together(...nodes: readonly ClusterNode[]): Promise<void> {
+    // After synchronous commands, the watch may still have the report of a process that has exited since.
+    await Promise.allSettled(nodes.map(({ name }) => this.watch.client(name)?.call("status", {})));
+    await setImmediate();
+
     const ids = nodes.map((node) => node.id).join();
     await this.until(`one view of ${nodes.map((node) => node.name).join(", ")}`, (reports) => {
       const matching = reports.filter(

@@ -64,7 +64,7 @@ export async function show(page: Page, path: string): Promise<void> {
 
 /** The serious and critical findings of axe. */
 export async function violations(page: Page): Promise<string[]> {
-  await page.evaluate(axe.source);
+  if (await page.evaluate("window.axe === undefined")) await page.evaluate(axe.source);
   const results = await page.evaluate<axe.AxeResults>(`axe.run({ resultTypes: ["violations"] })`);
   return results.violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
