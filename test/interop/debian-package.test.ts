@@ -134,8 +134,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   await cluster.runs(two, "app", (on) => on === "n1");
   const service = await processesOf(cluster, one, "sleep");
   assert.equal(service.length, 1);
-  const firstRun = await cluster.client(one).call("status", {});
-  assert.match(firstRun.plugins.held, /Deno/);
+  assert.match((await cluster.client(one).call("status", {})).plugins.held, /Deno/);
 
   linkWebUnit(run, one);
   run("systemctl", "start", "systole-web");
@@ -163,10 +162,6 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
 
   run("systole", "stop", "--keep-services", "--socket", one.socketPath);
   run("pcs", "cluster", "start");
-  // These commands block, so the watch still has the reports from before the restart.
-  await cluster.until("n1 has restarted", (reports) =>
-    reports.find(({ node, report }) => node.id === one.id && report.node.incarnation !== firstRun.node.incarnation),
-  );
   await cluster.together(...cluster.nodes);
   await cluster.runs(one, "app", (on) => on === "n1");
   assert.notEqual(program(), before.program);

@@ -44,7 +44,11 @@ export class Testbed {
     const PATH = `${directory}/bin:${process.env["PATH"]}`;
     const env = { PATH, HOME: directory, LAB_DIR: this.path(), LAB_BUILD: dirname(PROGRAM), LC_ALL: "C.UTF-8" };
     // The kernel shares CPU time between sessions, so testbeds in one session would wait for each other.
-    this.#options = { env, timeout: COMMAND_TIMEOUT_MS, detached: true };
+    this.#options = {
+      env: { ...env, NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] },
+      timeout: COMMAND_TIMEOUT_MS,
+      detached: true,
+    };
   }
 
   /** Three machines and a client, which are removed when the scope ends. */

@@ -12,9 +12,9 @@ export const WAIT_TIMEOUT_MS = 90_000;
 export const DESKTOP = { width: 1360, height: 900 };
 export const PHONE = { width: 375, height: 760 };
 
-const executablePath = (process.env["PATH"] ?? "")
-  .split(delimiter)
-  .map((directory) => join(directory, "chromium"))
+/** The headless shell is the same engine without the browser's own interface, which costs CPU time. */
+const executablePath = ["chromium-headless-shell", "chromium"]
+  .flatMap((name) => (process.env["PATH"] ?? "").split(delimiter).map((directory) => join(directory, name)))
   .find(existsSync);
 
 /** The reason to skip a test. */
