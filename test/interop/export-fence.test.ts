@@ -60,7 +60,8 @@ describe("an exported fence device", () => {
     });
     for (const { name, variable, table, rows } of AGENTS) {
       test(`${name}, in ${rows} situations`, async () => {
-        const env = { PATH: programs, LAB_DIR: join(directory, table), [variable]: path(name) };
+        const { NODE_COMPILE_CACHE } = process.env;
+        const env = { NODE_COMPILE_CACHE, PATH: programs, LAB_DIR: join(directory, table), [variable]: path(name) };
         mkdirSync(env.LAB_DIR);
         const { stdout } = await run(CHECK, [table], { env }).catch((error: { readonly stdout: string }) => error);
         const lines = stdout.split("\n").filter((line) => /^(ok|FAIL) /.test(line));

@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { type Cluster, processesOf } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
@@ -15,34 +16,25 @@ const SERVICE_ADDRESS = `${LINKS[0]}100`;
 const skip = agentsMissing("heartbeat/IPaddr2", "pacemaker/Stateful");
 
 describe("OCF agents", { skip }, () => {
-  test("a Dummy runs on one node, and after the node's death on another", async (t) => {
-    const state = (cluster: Cluster, node: string): string => join(cluster.directory, `${node}.state`);
-    const cluster = await begin(t, (of) =>
-      primitive(
-        "app",
-        "heartbeat:Dummy",
-        perNode(of, "app", (node) => ({ state: state(of, node) })),
-      ),
-    );
-    const before = await cluster.runs(first(cluster), "app");
-    const marked = cluster.nodes.filter(({ name }) => existsSync(state(cluster, name))).map(({ name }) => name);
-    assert.deepEqual(marked, [before]);
-    await cluster.powerOff(cluster.node(before));
-    const after = await cluster.runs(first(cluster, before), "app", (on) => on !== before);
-    assert.ok(existsSync(state(cluster, after)));
-  });
+  test("Stateful is promoted by its scores, a Dummy runs only beside it, and both fail over", async (t) => {
+    const stateFile = (cluster: Cluster, id: string, node: string) => join(cluster.directory, `${node}.${id}`);
+    const states = (cluster: Cluster, id: string) =>
+      perNode(cluster, id, (node) => ({ state: stateFile(cluster, id, node) }));
+    const resources = (cluster: Cluster) =>
+      promotable("db", "pacemaker:Stateful", states(cluster, "db")) +
+      primitive("app", "heartbeat:Dummy", states(cluster, "app"));
+    const constraints = `<rsc_colocation id="with" rsc="app" with-rsc="db-clone" with-rsc-role="Promoted" score="INFINITY"/>`;
+    const cluster = await begin(t, resources, { constraints });
 
-  test("Stateful is promoted by its scores, and another instance after its node's death", async (t) => {
-    const cluster = await begin(t, (of) =>
-      promotable(
-        "db",
-        "pacemaker:Stateful",
-        perNode(of, "db", (node) => ({ state: `${join(of.directory, node)}.state` })),
-      ),
-    );
     const before = await promoted(cluster, first(cluster), "db");
+    await cluster.runs(first(cluster), "app", (on) => on === before);
+    const marked = cluster.nodes.map(({ name }) => name).filter((name) => existsSync(stateFile(cluster, "app", name)));
+    assert.deepEqual(marked, [before]);
+
     await cluster.powerOff(cluster.node(before));
-    await promoted(cluster, first(cluster, before), "db", (on) => on !== before);
+    const after = await promoted(cluster, first(cluster, before), "db", (on) => on !== before);
+    await cluster.runs(first(cluster, before), "app", (on) => on === after);
+    assert.ok(existsSync(stateFile(cluster, "app", after)));
   });
 
   test("a group of Filesystem, IPaddr2, IPsrcaddr and nginx moves, and its service outlives the node's process", {
@@ -85,17 +77,14 @@ describe("OCF agents", { skip }, () => {
       const query = (node: string, ...words: readonly string[]) => inside(cluster, node, "redis-cli", ...words).trim();
       assert.equal(query(before, "set", "colour", "red"), "OK");
       const copies = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
-      await cluster.until(
-        "the copies have it",
-        () => copies.every((name) => query(name, "get", "colour") === "red") || undefined,
-      );
+      await eventually(() => copies.every((name) => query(name, "get", "colour") === "red"), "the copies have it");
       await cluster.powerOff(cluster.node(before));
       end(cluster, before);
       const after = await promoted(cluster, first(cluster, before), "store", (on) => on !== before);
       assert.equal(query(after, "get", "colour"), "red");
       assert.equal(query(after, "set", "colour", "blue"), "OK");
       const [other = ""] = copies.filter((name) => name !== after);
-      await cluster.until("the last copy follows", () => query(other, "get", "colour") === "blue" || undefined);
+      await eventually(() => query(other, "get", "colour") === "blue", "the last copy follows");
     } finally {
       for (const { name } of cluster.nodes) end(cluster, name);
     }
@@ -115,7 +104,7 @@ describe("OCF agents", { skip }, () => {
     assert.equal(query(before, "insert into colours values ('red')"), "INSERT 0 1");
     const others = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
     const colour = (name: string) => query(name, "select name from colours");
-    await cluster.until("the standbys have it", () => others.every((name) => colour(name) === "red") || undefined);
+    await eventually(() => others.every((name) => colour(name) === "red"), "the standbys have it");
     // The agent promotes no standby that was still catching up.
     await cluster.until("the standbys stream", () => {
       const nodes = cluster.status(first(cluster))?.nodes.filter(({ name }) => others.includes(name));

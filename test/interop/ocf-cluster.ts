@@ -11,6 +11,8 @@ import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
+/** Each monitor of a shell agent starts dozens of processes. */
+const MONITOR_INTERVAL_MS = 4_000;
 
 /** The reason why these agents cannot run here, or false. */
 export function agentsMissing(...agents: readonly string[]): string | false {
@@ -39,14 +41,17 @@ export function primitive(id: string, agent: string, values: Values | string, op
     typeof values === "string"
       ? values
       : `<instance_attributes id="${id}-i">${pairs(`${id}-i`, values)}</instance_attributes>`;
-  const monitor = operations || `<op id="${id}-m" name="monitor" interval="500ms" timeout="20s"/>`;
+  const monitor = operations || `<op id="${id}-m" name="monitor" interval="${MONITOR_INTERVAL_MS}ms" timeout="20s"/>`;
   return `<primitive id="${id}" class="ocf" provider="${provider}" type="${type}">${own}<operations>${monitor}</operations></primitive>`;
 }
 
 /** A promotable clone, monitored in both roles. `others`: further operations. */
 export function promotable(id: string, agent: string, values: Values | string, meta: Values = {}, others = ""): string {
   const monitors = ["Promoted", "Unpromoted"]
-    .map((role, at) => `<op id="${id}-${role}" name="monitor" interval="${1000 + at}ms" timeout="20s" role="${role}"/>`)
+    .map(
+      (role, at) =>
+        `<op id="${id}-${role}" name="monitor" interval="${MONITOR_INTERVAL_MS + at}ms" timeout="20s" role="${role}"/>`,
+    )
     .join("");
   const own = pairs(`${id}-meta`, { promotable: "true", ...meta });
   return `<clone id="${id}-clone"><meta_attributes id="${id}-meta">${own}</meta_attributes>${primitive(id, agent, values, monitors + others)}</clone>`;
