@@ -308,10 +308,14 @@ async function assemble(
   host.start();
   closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
   const tookMs = epochMs() - startedEpochMs;
-  log.write("info", `Node ${self.name} of cluster ${config.cluster} has started in ${tookMs} ms.`, {
-    code: "started",
-    ...here,
-  });
+  log.write(
+    "info",
+    `Node ${self.name} of cluster ${config.cluster} has started in ${tookMs} ms (Systole ${here.version}).`,
+    {
+      code: "started",
+      ...here,
+    },
+  );
   const service = reportToSystemd(config, host, network);
   closers.push(() => service?.close());
   const reopenFiles = (): void => {

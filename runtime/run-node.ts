@@ -35,7 +35,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const { caseTwinError, loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
   // Before loading the rest, which takes seconds at normal priority on a busy machine.
-  raisePriority(config);
+  const priority = raisePriority(config);
   const { startNode } = await import("./main.ts");
   const twins = caseTwinError(config);
   if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
@@ -45,8 +45,10 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   await prepareControlGroups(isDelegated);
   const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
+  if (priority.problem !== undefined && config.warnWithoutPriority)
+    node.log.write("warn", priority.problem, { code: "priority-denied" });
   if (!config.realTimePriority)
-    node.log.write("info", 'This node runs at ordinary priority, because "realTimePriority" is false.', {
+    node.log.write("info", 'This node does not raise its priority, because "realTimePriority" is false.', {
       code: "ordinary-priority",
     });
   clearExitReason(config.socket);

@@ -54,7 +54,7 @@ function coordinatorOf(cluster: Cluster, node: ClusterNode): string | undefined 
 async function otherReleases(cluster: Cluster, node: ClusterNode): Promise<string[]> {
   const findings = await checkHealth(cluster.client(node));
   return findings
-    .filter(({ topic, command }) => topic === "version" && command === "systemctl restart systole")
+    .filter(({ topic, command }) => topic === "version" && command.includes("systemctl"))
     .map((finding) => finding.node);
 }
 

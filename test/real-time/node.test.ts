@@ -81,11 +81,16 @@ test("a node with real-time priority", { skip }, async (t) => {
 
 test("a node that is denied real-time priority warns, and does not pass its nice value on", { skip }, async (t) => {
   const prefix = ["nice", "-n", `${-15 - getPriority()}`, "setpriv", "--bounding-set", "-sys_nice"];
-  const { pid, read, problem } = await startNode(t, prefix);
+  const { cluster, node, pid, read, problem } = await startNode(t, prefix);
 
   assert.equal(getPriority(pid), -15);
   assert.match(problem, /CAP_SYS_NICE/);
   for (const file of ["service.settings", "command.settings"]) assert.match(read(file), /^0 0 0\n/);
+  assert.match(cluster.log(node, 1_000), /"code":"priority-denied"/);
+
+  // Other nodes learn of it from the health check.
+  assert.match(JSON.stringify(await cluster.client(node).call("checkup", {})), /CAP_SYS_NICE/);
+  assert.equal((await cluster.systole(node, "doctor")).out.match(/CAP_SYS_NICE/g)?.length, 1);
 });
 
 test("realTimePriority: false turns it off without a warning, even if the unit grants it", { skip }, async (t) => {

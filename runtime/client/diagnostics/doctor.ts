@@ -12,6 +12,7 @@ import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { Connection } from "../connection.ts";
 import { statusOfReport } from "../status-of-report.ts";
+import { mixedBuilds } from "./mixed-builds.ts";
 
 /** Nodes respond within 15 s, or not at all. */
 const TIMEOUT_MS = 30_000;
@@ -47,9 +48,10 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
           ? { node, topic, text, command: "df -h" }
           : { node, topic: "cluster", text, command: "systole fencing" },
     );
+  const covered = [...risks, ...reported.filter(({ node }) => node === status.node.name)];
   const others = [
     ...missingFenceDevices(cluster),
-    ...cluster.problems.filter((text) => risks.every((risk) => risk.text !== text)),
+    ...cluster.problems.filter((text) => covered.every((finding) => finding.text !== text)),
   ];
   const general = others.map(
     (text): NodeFinding => ({ node: status.node.name, topic: "cluster", text, command: "systole status" }),
@@ -58,6 +60,7 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     ...absentNodes(status),
     ...uncleanServices(cluster),
     ...degradedServices(cluster),
+    ...mixedBuilds(status, reports),
     ...reported,
     ...located,
     ...general,
@@ -109,36 +112,14 @@ function absentNodes({ nodes, standing, transport }: StatusReport): NodeFinding[
     });
 }
 
-/** How a member's build differs from the local one. The view has the feature level even of a node that reports no version. */
-function buildDifference({ node, answer }: HealthReports[number], status: StatusReport): string | undefined {
-  const local = status.node;
-  if (answer !== undefined && answer.version !== local.version)
-    return `This node runs release ${answer.version}, and ${local.name} runs ${local.version}.`;
-
-  const id = status.nodes.find(({ name }) => name === node)?.id;
-  const level = status.standing?.view.members.find((member) => member.id === id)?.featureLevel;
-  if (level === undefined || level === local.featureLevel) return undefined;
-  return `This node runs a release of feature level ${level}, and ${local.name} one of level ${local.featureLevel}.`;
-}
-
-function versionFindings(report: HealthReports[number], status: StatusReport): NodeFinding[] {
-  const difference = buildDifference(report, status);
-  if (difference === undefined) return [];
-
-  const text = `${difference} Install the newer one on both, and restart the node.`;
-  return [{ node: report.node, topic: "version", text, command: "systemctl restart systole" }];
-}
-
-function nodeFindings(report: HealthReports[number], status: StatusReport): NodeFinding[] {
-  const { node, answer } = report;
+function nodeFindings({ node, answer }: HealthReports[number], status: StatusReport): NodeFinding[] {
   if (answer === undefined) {
     const text = "The node did not respond. It is busy, or its release lacks this command. Run it on that node.";
-    return [{ node, topic: "version", text, command: "systole --version" }, ...versionFindings(report, status)];
+    return [{ node, topic: "version", text, command: "systole --version" }];
   }
 
   const { clockAheadMs, findings } = answer;
   const found: NodeFinding[] = findings.map(({ topic, text, command }) => ({ node, topic, text, command }));
-  found.push(...versionFindings(report, status));
   if (Math.abs(clockAheadMs) > CLOCK_TOLERANCE_MS) {
     const seconds = (Math.abs(clockAheadMs) / 1_000).toFixed(1);
     const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${status.node.name}. Synchronize both with a time server.`;

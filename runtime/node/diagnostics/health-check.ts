@@ -1,4 +1,4 @@
-// Health check of a node's machine: disk space, systemd limits, link MTU, host names and watchdog. Each finding comes with a command.
+// Health check of a node's machine: disk space, systemd limits, link MTU, host names, watchdog and priority. Each finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
@@ -6,6 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { runCommand } from "../../os/programs/run.ts";
+import { grantedPriority } from "../../os/scheduling-priority.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
@@ -22,7 +23,7 @@ const SMALL_BYTES = 56;
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
 
-export type CheckedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
+export type CheckedNode = Pick<NodeConfig, "warnWithoutPriority" | "self" | "nodes" | "stateDirectory" | "watchdog">;
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
 export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
@@ -33,9 +34,15 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
     checkLinks(node),
     checkHostNames(node),
     checkWatchdog(node, cib),
+    checkPriority(node),
   ];
   const settled = await Promise.allSettled(parts);
   return settled.flatMap((part) => (part.status === "fulfilled" ? part.value : []));
+}
+
+function checkPriority({ warnWithoutPriority }: CheckedNode): readonly Finding[] {
+  const text = warnWithoutPriority ? grantedPriority()?.problem : undefined;
+  return text === undefined ? [] : [{ topic: "cluster", text, command: "systole status" }];
 }
 
 async function checkDiskSpace(directory: string): Promise<readonly Finding[]> {

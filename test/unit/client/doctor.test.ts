@@ -8,7 +8,7 @@ import { settledCluster, snapshotOf } from "./what-if/fixtures.ts";
 const LOCAL_VERSION = "1.2.3+1a2b3c4";
 const { report } = snapshotOf(settledCluster({ resources: "" }));
 
-/** The version findings about n2. Without a version, it does not respond. */
+/** The version findings of n1, if n2 has this build. Without a version, n2 does not respond. */
 function findings(version: string | undefined, featureLevel = report.node.featureLevel): string {
   const members = report.standing.view.members.map((member) =>
     member.id === 2 ? { ...member, featureLevel } : member,
@@ -18,7 +18,7 @@ function findings(version: string | undefined, featureLevel = report.node.featur
   const response = version === undefined ? {} : { answer: { version, findings: [], clockAheadMs: 0 } };
 
   return healthFindings(status, [{ node: "n2", ...response }])
-    .flatMap(({ topic, text }) => (topic === "version" ? [text] : []))
+    .flatMap(({ node, topic, text, command }) => (topic === "version" ? [`${node}: ${text} ${command}`] : []))
     .join("\n");
 }
 
@@ -35,4 +35,11 @@ test("another feature level is reported, even if the node does not respond", () 
   assert.match(findings(LOCAL_VERSION, 4), /feature level 4/);
   assert.match(findings(undefined, 1), /feature level 1/);
   assert.doesNotMatch(findings(undefined), /feature level/);
+});
+
+test("only the older node is told to restart, and keeps its services if it can", () => {
+  assert.match(findings("1.1.0"), /^n2: .*--keep-services.*$/);
+  assert.match(findings("1.10.0+5d6e7f8"), /^n1: .*--keep-services.*$/);
+  assert.match(findings("0.1.0", 1), /^n2: .*systemctl restart.*$/);
+  assert.doesNotMatch(findings("1.2.3+5d6e7f8"), /systemctl/);
 });

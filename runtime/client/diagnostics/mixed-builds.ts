@@ -1,0 +1,55 @@
+// Finds the members that do not run the newest build of their cluster.
+
+import { releaseVersion } from "../../os/version.ts";
+import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+
+interface Build {
+  readonly node: string;
+  /** Undefined if the node did not respond. */
+  readonly version: string | undefined;
+  /** From the view, so it is known even then. */
+  readonly featureLevel: number;
+}
+
+/** Commits of one release have no order. */
+function isNewer(build: Build, other: Build): boolean {
+  if (build.featureLevel !== other.featureLevel) return build.featureLevel > other.featureLevel;
+  if (build.version === undefined || other.version === undefined) return false;
+  return releaseVersion(build.version).localeCompare(releaseVersion(other.version), "en", { numeric: true }) > 0;
+}
+
+function differenceText(build: Build, newest: Build): string | undefined {
+  if (build.version !== undefined && newest.version !== undefined && build.version !== newest.version)
+    return `This node runs release ${build.version}, and ${newest.node} runs ${newest.version}.`;
+  if (build.featureLevel === newest.featureLevel) return undefined;
+  return `This node runs a release of feature level ${build.featureLevel}, and ${newest.node} one of level ${newest.featureLevel}.`;
+}
+
+export function mixedBuilds(
+  { node: local, nodes, standing }: StatusReport,
+  reports: ApiResult<"checkup">["nodes"],
+): (Finding & { readonly node: string })[] {
+  const builds: Build[] = [{ node: local.name, version: local.version, featureLevel: local.featureLevel }];
+  for (const { node, answer } of reports.filter((report) => report.node !== local.name)) {
+    const id = nodes.find(({ name }) => name === node)?.id;
+    const featureLevel = standing?.view.members.find((member) => member.id === id)?.featureLevel;
+    builds.push({ node, version: answer?.version, featureLevel: featureLevel ?? local.featureLevel });
+  }
+
+  const newest = builds.reduce((best, build) => (isNewer(build, best) ? build : best));
+  const canKeepServices = builds.every(({ featureLevel }) => featureLevel > 1);
+  const restart = canKeepServices
+    ? "systole stop --keep-services && systemctl start systole"
+    : "systemctl restart systole";
+
+  return builds.flatMap((build) => {
+    const difference = differenceText(build, newest);
+    if (difference === undefined) return [];
+
+    const advice = isNewer(newest, build)
+      ? { text: `${difference} Install the newer one here, and restart the node.`, command: restart }
+      : { text: `${difference} Upgrade the node that has the older commit.`, command: "systole --version" };
+    return [{ node: build.node, topic: "version", ...advice }];
+  });
+}
