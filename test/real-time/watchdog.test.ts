@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { Cluster, type ClusterNode, configuration, dummy, processesOf } from "../lab/cluster.ts";
 import { resettingMachines } from "../lab/machine.ts";
 import { requires } from "../lab/requires.ts";
-import { FakeWatchdog, waitForWatchdogs } from "./watchdog-fake.ts";
+import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const skip = requires("namespaces");
 
