@@ -316,7 +316,8 @@ function describeNode(directory: string, prefix: string, id: number): ClusterNod
     name,
     directory: home,
     configPath: join(home, "node.json"),
-    socketPath: join(home, "control.sock"),
+    // Short, so that the path fits even with the longest node name.
+    socketPath: join(home, "socket"),
     logPath: join(home, "log"),
   };
 }

@@ -49,9 +49,11 @@ function resources(directory: string): string {
   const primitive = (id: string, agent: string, values: Readonly<Record<string, string>>, inner = "") =>
     `<primitive id="${id}" ${agent}><instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes>${inner}</primitive>`;
   const monitor = '<operations><op id="light-monitor" name="monitor" interval="1s"/></operations>';
+  // The devices fail on one node after the other. Without a preference, each attempt would move the lamp.
+  const home = '<rsc_location id="home" rsc="light" node="n1" score="100"/>';
   return `<configuration><crm_config><cluster_property_set id="options">${pairs("options", { "stonith-enabled": "false" })}</cluster_property_set></crm_config>
     <nodes/><resources>${primitive("bmc", 'class="stonith" type="systole:redfish"', bmc)}${primitive("pdu", 'class="stonith" type="systole:pdu"', pdu)}
-    ${primitive("light", 'class="ocf" provider="systole" type="lamp"', lamp, monitor)}${primitive("shop", 'class="ocf" provider="systole" type="process"', shop)}</resources><constraints/>
+    ${primitive("light", 'class="ocf" provider="systole" type="lamp"', lamp, monitor)}${primitive("shop", 'class="ocf" provider="systole" type="process"', shop)}</resources><constraints>${home}</constraints>
     <alerts><alert id="hook" path="systole:webhook"><instance_attributes id="hook-i">${pairs("hook", { key: SECRETS.alertKey, token: SECRETS.alertToken })}</instance_attributes>
     <recipient id="hook-1" value="http://127.0.0.1:9/T01/${SECRETS.hook}"/></alert></alerts></configuration>`;
 }
