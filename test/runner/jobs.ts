@@ -41,11 +41,24 @@ const LONG = [
   "conformance/templates.test.ts",
   "interop/postgresql.test.ts",
   "interop/ocf-tester.test.ts",
+  "interop/ocf-agents.test.ts",
+  "interop/corosync.test.ts",
+  "interop/released-commands.test.ts",
+  "interop/export-fence.test.ts",
+  "interop/filesystem-ocf.test.ts",
+  "interop/differential.test.ts",
+  "interop/redis.test.ts",
+  "interop/second-fault.test.ts",
+  "conformance/sandbox/hostile.test.ts",
+  "process/chaos.test.ts",
   "process/upgrade.test.ts",
+  "process/roster.test.ts",
+  "process/tcp-transport.test.ts",
+  "process/template-readmes.test.ts",
   "conformance/plugins.test.ts",
 ];
 
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 300_000;
 const LONG_TIMEOUT_MS = 900_000;
 
 function fileJob(file: string): Job {

@@ -4,13 +4,13 @@
 import { availableParallelism, cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const MIN_JOBS = availableParallelism() + 1;
+const MIN_JOBS = availableParallelism();
 const MAX_JOBS = 3 * availableParallelism();
 
 /** Long enough for the job that was started last to show its load. */
-const SAMPLE_MS = 1_000;
+const SAMPLE_MS = 500;
 /** One more job starts if this much of a core was idle during a sample. */
-const SPARE_CORES = 0.4;
+const SPARE_CORES = 0.5;
 
 const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
 
