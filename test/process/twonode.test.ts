@@ -74,13 +74,10 @@ test("without fencing: a node that was suspended does not act on stale state", a
   await cluster.together(...awake);
   await cluster.runs(first, "app", (on) => on !== sleeper.name);
   cluster.signal(sleeper, "SIGCONT");
+  await cluster.event("the node that slept says so", since, { code: "slept" });
   await cluster.together(one, two, three);
   await cluster.runs(first, "app", (on) => on === sleeper.name);
   const events = cluster.watch.events.slice(since);
-  assert.ok(
-    events.some((event) => event.code === "slept"),
-    "the node that slept says so",
-  );
   assert.ok(
     events.some((event) => event.code === "peer-silent" && event.text.startsWith(`${sleeper.name} `)),
     "nodes are called by their names",
