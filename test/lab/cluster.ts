@@ -93,7 +93,8 @@ export class Cluster<Kind extends Machine = Machine> {
   /** Creates directories, key, configurations and networks, which are removed when the test ends. Starts no node. */
   static create<Kind extends Machine = Machine>(scope: Scope, options?: ClusterOptions<Kind>): Promise<Cluster<Kind>>;
   static async create(scope: Scope, options: ClusterOptions = {}): Promise<Cluster> {
-    const directory = options.directory ?? mkdtempSync(join(tmpdir(), "systole-lab-"));
+    // Short, so that the path of a socket fits even with the longest node name.
+    const directory = options.directory ?? mkdtempSync(join(tmpdir(), "lab-"));
     const machineOf: Machines = options.machines ?? ((node, network) => new Machine(node, network));
     const cluster = new Cluster(directory, await freePort(), machineOf, options);
     scope.after(async () => {
@@ -316,8 +317,7 @@ function describeNode(directory: string, prefix: string, id: number): ClusterNod
     name,
     directory: home,
     configPath: join(home, "node.json"),
-    // Short, so that the path fits even with the longest node name.
-    socketPath: join(home, "socket"),
+    socketPath: join(home, "control.sock"),
     logPath: join(home, "log"),
   };
 }
