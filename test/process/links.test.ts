@@ -31,6 +31,12 @@ function dropLargePackets(cluster: Cluster, node: ClusterNode): void {
 async function largeChangesArrive(cluster: Cluster): Promise<void> {
   await cluster.together(...cluster.nodes);
   for (const node of cluster.nodes) {
+    // The coordinator adds the nodes to the CIB after the view is established.
+    await eventually(async () => {
+      const reply = await cluster.client(node).call("cib-query", { section: "configuration" });
+      return JSON.stringify(reply).includes(`"uname":"${node.name}"`);
+    }, `${node.name} is configured`);
+
     const value = createHash("shake256", { outputLength: 4_000 }).update(node.name).digest("hex");
     const { code, err } = await runCommand(cluster, node, "attribute", "set", node.name, "note", value);
     assert.equal(code, 0, err);
