@@ -11,7 +11,7 @@ export interface Job {
   readonly bundled: boolean;
   /** Runs in PID, mount and network namespaces of its own, if the user may create them. */
   readonly isolated: boolean;
-  /** Installs packages from the npm registry. */
+  /** Downloads npm or Debian packages. */
   readonly online: boolean;
   /** May take real-time priority, and therefore runs alone. */
   readonly realTime: boolean;
@@ -28,7 +28,7 @@ const KITS = /^conformance\/(?!sandbox\/)/;
 /** They need threads and plugins from the sources, not from dist/. */
 const FROM_SOURCE = ["process/node/planner/planner.test.ts", "process/plugin-host/host.test.ts"];
 
-const ONLINE = ["interop/package.test.ts"];
+const ONLINE = ["interop/package.test.ts", "interop/drbd-handlers.test.ts"];
 const REAL_DISK = ["process/os/atomic-file.test.ts"];
 
 /** They start first, so that none runs alone at the end, and have the long timeout. */
