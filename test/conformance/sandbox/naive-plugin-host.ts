@@ -65,6 +65,8 @@ if (error !== undefined) tell(error[0].stack);
 const turnMs = ownMs();
 await new Promise((done) => setTimeout(done, 10));
 const slow = ownMs() - turnMs > ${SLOW_TURN_MS};
+// A timer that is overdue runs before unhandled rejections are reported.
+await new Promise((done) => setImmediate(() => setImmediate(done)));
 await new Promise((done) => { Promise.resolve().then(done); });
 const names = {};
 names.toString = () => "names";

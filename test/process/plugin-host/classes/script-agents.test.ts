@@ -194,14 +194,15 @@ test("a stop spares another service that runs with the new parameters", async ()
 
 test("an agent that times out is killed with its descendants; processes left by a start survive", async () => {
   const pids = join(directory, "pids");
-  install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);
+  install("slow", `echo "still waiting" >&2; sleep 1000 & echo $! > ${pids}; sleep 1000`);
   const controller = new AbortController();
   const outcome = call(newIncarnation(), callOf("slow", "start"), controller.signal);
   await eventually(() => existsSync(pids) && readFileSync(pids, "utf8") !== "", "the agent writes its pids");
   controller.abort(new Error("late"));
   assert.equal((await outcome).outcome, "unknown");
   const isThere = (pid: number): boolean => !/^State:\tZ/m.test(readStatus(pid));
-  assert.ok(!isThere(Number(readFileSync(pids, "utf8"))));
+  // A killed process closes its output before it becomes a zombie.
+  await eventually(() => !isThere(Number(readFileSync(pids, "utf8"))), "the agent's child is killed");
   assert.ok(logged.some(({ text, level }) => text.includes("still waiting") && level === "warn"));
   install("leaves", `setsid sleep 1000 > /dev/null 2>&1 & echo $! > ${pids}`);
   assert.equal((await call(newIncarnation(), callOf("leaves", "start"))).outcome, "exit");
