@@ -1,11 +1,13 @@
 // The texts of a test run, and its verdict.
 
 import { relative } from "node:path";
+import { oneLine } from "../../runtime/model/one-line.ts";
 import { LEFT_TO_FULL_RUN } from "../runs.ts";
 import type { TestRecord } from "./records.ts";
 import type { JobResult } from "./run-job.ts";
 
 const SLOWEST_SHOWN = 5;
+const REASON_CHARACTERS = 400;
 
 export interface SkipPolicy {
   /** A skip fails the run, unless no installation could help. */
@@ -55,7 +57,7 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
     "",
     ...repeats.map(({ file, text }) => `${text} (${file})`),
     ...skipped.map(({ file, name, text }) => `skipped: ${file}: ${name}: ${text}`),
-    ...failed.map(({ file, name }) => `failed: ${file}: ${name}`),
+    ...failed.map(({ file, name, text = "" }) => `failed: ${file}: ${name}: ${oneLine(text, REASON_CHARACTERS)}`),
   ];
   if (refused.length > 0)
     lines.push(`SYSTOLE_REQUIRE_ALL=1 forbids ${refused.length} of these skips. Install what is missing.`);
