@@ -11,6 +11,7 @@ import { openMetricsServer } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
+import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
@@ -47,6 +48,7 @@ import { takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
+import { realTimers } from "./os/timers.ts";
 import { buildVersion, releaseVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
@@ -206,7 +208,7 @@ function reportToSystemd(config: NodeConfig, host: NodeHost, network: NetworkLin
   );
 }
 
-interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements"> {
+interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
 }
@@ -216,7 +218,8 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const { host, config, redactor, log, audit } = deps;
   const invitations = new Invitations(deps);
   const placements = new PlacementExplainer((text) => log.write("warn", text, { code: "planner" }));
-  const handlers = nodeApi({ ...deps, placements, invitations });
+  const formation = new ViewFormation(host, realTimers);
+  const handlers = nodeApi({ ...deps, placements, invitations, formation });
   const api = await openApiServer({
     path: config.socket,
     hello,

@@ -16,6 +16,7 @@ import { releaseFile } from "../plugin-host/release.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Caller } from "./access.ts";
 import type { ApiHandlers } from "./server.ts";
+import type { ViewFormation } from "./view-formation.ts";
 
 /** About 200 resources on three nodes, for which a status takes some tens of milliseconds. */
 const SMALL_CIB_ELEMENTS = 4_000;
@@ -26,6 +27,7 @@ const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list"> {
   readonly host: NodeHost;
   readonly config: NodeConfig;
+  readonly formation: ViewFormation;
 }
 
 interface Author {
@@ -61,7 +63,10 @@ export async function runClusterTool(
     cib: nodeStore(deps, agent),
     print: (text) => (out += text),
     printError: (text) => (err += text),
-    localNode: async () => localNode(deps, { caller, agent }),
+    localNode: async () => {
+      await deps.formation.settled();
+      return localNode(deps, { caller, agent });
+    },
     listPlugins: async () => await deps["plugin-list"]({}, caller),
     process: () => {
       throw new BugError(`This call of ${name} must be placed in a process`);

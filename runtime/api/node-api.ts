@@ -50,6 +50,7 @@ import { operatorHandlers } from "./operator-actions.ts";
 import type { PlacementExplainer } from "./placement-reasons.ts";
 import { redactedFile } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
+import type { ViewFormation } from "./view-formation.ts";
 
 export interface NodeApiDeps {
   readonly host: NodeHost;
@@ -60,6 +61,7 @@ export interface NodeApiDeps {
   readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
   readonly placements: PlacementExplainer;
+  readonly formation: ViewFormation;
 }
 
 export function nodeApi(deps: NodeApiDeps): ApiHandlers {
@@ -128,16 +130,20 @@ function readHandlers(deps: NodeApiDeps) {
     role === "change" ? cib : await redactor.redactCib(cib);
   const redacted = async <Result extends object>(response: Result, { role }: Caller): Promise<Result> =>
     role === "change" ? response : withRedactedTexts(response, await redactor.textRedactor(host.cib));
-  const statusReport = async (caller: Caller): Promise<StatusReport> => {
-    const report = statusOf(deps, await deps.network.report());
+  const statusReport = async (network: TransportReport, caller: Caller): Promise<StatusReport> => {
+    const report = statusOf(deps, network);
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
   return {
     status: async (params, caller) => {
       const pending = params.pending ? await collectPending(host) : undefined;
-      return { ...(await statusReport(caller)), ...given({ pending }) };
+      const network = await deps.network.report();
+      await deps.formation.settled();
+      return { ...(await statusReport(network, caller)), ...given({ pending }) };
     },
-    overview: async (_, caller) => await runInSlices(stepsOfReport(await statusReport(caller))),
+    // It does not wait for a view: its readers show that one is forming, and pace themselves by its response time.
+    overview: async (_, caller) =>
+      await runInSlices(stepsOfReport(await statusReport(await deps.network.report(), caller))),
     "cib-query": async ({ section }, caller) => queryCib(await visibleCib(host.cib, caller), section),
     "cib-history": async ({ limit }, { role }) => {
       const response = { changes: historyOf(host, limit) };

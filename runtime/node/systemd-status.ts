@@ -102,8 +102,8 @@ export class SystemdStatus {
 /** The status line of `systemctl status`. */
 export function statusLine({ standing, stopping }: Omit<ReportedNode, "events">, configuredNodes: number): string {
   if (stopping) return "stopping: services move to other nodes, then this node leaves the cluster";
-  if (standing === undefined) return "joining the cluster";
+  if (standing?.established !== true) return "joining the cluster";
   const quorum = standing.quorate ? "quorum" : "no quorum";
-  const waits = standing.quorate && !(standing.primary && standing.established) ? ", joining" : "";
+  const waits = standing.quorate && !standing.primary ? ", joining" : "";
   return `member, ${standing.view.members.length} of ${configuredNodes} nodes, ${quorum}${waits}`;
 }

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connectApi } from "../../runtime/client/connection.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { Cluster, type ClusterNode, WAIT_MS } from "../lab/cluster.ts";
@@ -27,6 +28,23 @@ function statusWhen(cluster: Cluster, { id }: ClusterNode, matches: (status: Sta
 const settled = (names: readonly string[]) => (status: StatusReport) =>
   status.standing?.established === true && status.standing.primary && String(members(status)) === String(names);
 
+/** Asks for quorum again and again, until the node has lost a member. Resolves with the distinct answers. */
+async function quorumAnswers(client: Connection): Promise<unknown[]> {
+  const words = [Buffer.from("--quorum").toString("hex")];
+  const answers = new Set<unknown>();
+
+  for (let isSettled = false; !isSettled; ) {
+    const [status, { out }] = await Promise.all([
+      client.call("status", {}),
+      client.call("cluster-tool", { name: "crm_node", words }),
+    ]);
+    answers.add(status.standing?.quorate).add(Buffer.from(out, "hex").toString());
+    isSettled = settled(["n1", "n2"])(status);
+    await sleep(1);
+  }
+  return [...answers];
+}
+
 test("three processes agree on a view, detect a killed node, and readmit a suspended one", async (t) => {
   const cluster = await Cluster.create(t, { config: { detectionTimeoutMs: DETECTION_MS } });
   await cluster.startAll();
@@ -40,6 +58,7 @@ test("three processes agree on a view, detect a killed node, and readmit a suspe
 
   const { closed } = cluster.client(three);
   cluster.signal(three, "SIGKILL");
+  assert.deepEqual(await quorumAnswers(cluster.client(one)), [true, "1\n"], "the majority never lacks quorum");
   const [after] = await Promise.all(
     [one, two].map((node) => statusWhen(cluster, node, settled(["n1", "n2"]), "two members")),
   );

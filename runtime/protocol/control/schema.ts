@@ -110,7 +110,10 @@ const recordedEventSchema = Type.Object(
 );
 
 export const API = {
-  /** Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending operations. */
+  /**
+   * Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending operations.
+   * In the first 2 s of a change of members, it waits until quorum is known.
+   */
   status: { params: Type.Object({ pending: Type.Optional(Type.Boolean()) }, closed), result: statusSchema },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },

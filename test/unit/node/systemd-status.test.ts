@@ -98,5 +98,6 @@ test("a longer watchdog timeout is kept", async (t) => {
 test("the status line shows the node's state", () => {
   const line = (of: QuorumState | undefined) => statusLine({ standing: of, stopping: false }, 3);
   assert.equal(line(undefined), "joining the cluster");
+  assert.equal(line({ ...quorumState(2, false), established: false }), "joining the cluster");
   assert.equal(line(quorumState(2, true, false)), "member, 2 of 3 nodes, quorum, joining");
 });
