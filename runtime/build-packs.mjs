@@ -1,7 +1,8 @@
-// Packs the chunks of a program for runtime/launcher/, which starts commands quickly. See docs/internals/startup.md.
+// Packs the chunks of a program for runtime/launcher/, which starts it quickly. See docs/internals/startup.md.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { transform } from "esbuild";
 import { tsImport } from "tsx/esm/api";
@@ -16,6 +17,8 @@ const AS_FUNCTION = {
   lineLimit: 200,
   banner: '(function (__chunk, require, __importMeta) { "use strict";',
   footer: "})",
+  sourcemap: "external",
+  sourcesContent: false,
   logLevel: "warning",
 };
 
@@ -41,24 +44,27 @@ function withPlainExports(text) {
   });
 }
 
-/** The output files that an entry point imports, directly or not, and itself. */
-function reachable(outputs, entry) {
-  const found = new Set([entry]);
-  for (const file of found) for (const { path, external } of outputs[file].imports) if (!external) found.add(path);
-  return [...found];
+/** Converts a chunk to a function. `banner` defines `require`, which the launcher passes instead. */
+function convertChunk(text, map, banner) {
+  const source = withPlainExports(text.replace(banner, banner.replace(/.+/g, "")));
+  const mapComment = `//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString("base64")}`;
+  return transform(`${source}\n${mapComment}`, AS_FUNCTION);
 }
 
-/** Writes NAME.pack from the result of a split build that has `metafile` and `outputFiles`. `banner` defines `require`, which the launcher passes instead. */
-export async function packProgram(outdir, name, { metafile, outputFiles }, banner) {
+/** Writes NAME.pack from the output files of a split build, and the source map of each chunk into maps/. */
+export async function packProgram(outdir, name, outputFiles, banner) {
   const { writePack } = await tsImport("./launcher/pack.ts", import.meta.url);
-  const files = new Map(outputFiles.map((file) => [basename(file.path), file]));
-  const entry = Object.keys(metafile.outputs).find((path) => basename(path) === `${name}.mjs`);
-  const convert = async (path) => {
-    const { text } = files.get(basename(path));
-    const { code } = await transform(withPlainExports(text.replace(banner, "")), AS_FUNCTION);
-    return [path === entry ? "./main.mjs" : `./${basename(path)}`, Buffer.from(code)];
+  const texts = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
+  const mapDirectory = join(outdir, "maps");
+  mkdirSync(mapDirectory, { recursive: true });
+
+  const convert = async (file) => {
+    const { code, map } = await convertChunk(texts.get(file), texts.get(`${file}.map`), banner);
+    writeFileSync(join(mapDirectory, `${file}.map`), map);
+    return [`./${file}`, Buffer.from(code)];
   };
-  const chunks = new Map(await Promise.all(reachable(metafile.outputs, entry).map(convert)));
+  const chunks = new Map(await Promise.all([...texts.keys()].filter((file) => file.endsWith(".mjs")).map(convert)));
+
   const hash = createHash("sha256");
   for (const code of chunks.values()) hash.update(code);
   writePack(join(outdir, `${name}.pack`), hash.digest("hex"), chunks);

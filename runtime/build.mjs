@@ -6,7 +6,6 @@ import {
   copyFileSync,
   cpSync,
   existsSync,
-  mkdirSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -118,20 +117,15 @@ async function writeTools() {
   }
 }
 
-/** The commands run from packs, behind a launcher each. Daemons and threads run from the chunks. */
-async function writePrograms(programs) {
-  const plugins = [await precompiledResponses()];
+/** Writes a pack with these entry points, and a launcher for each. */
+async function writePack(name, entryPoints, plugins) {
   // Dynamic imports (undici) stay lazy.
-  const split = { ...OPTIONS, ...SHORT, plugins, splitting: true, write: false, metafile: true };
-  const main = await build({ ...split, entryPoints: programs });
-  mkdirSync(FRESH);
-  for (const { path, contents } of main.outputFiles)
-    writeFileSync(join(FRESH, basename(path).replace(/^systole\./, "systole-main.")), contents);
-  await packProgram(FRESH, "systole", main, OPTIONS.banner.js);
-  const entryPoints = { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") };
-  const tools = await build({ ...split, entryPoints, sourcemap: false });
-  await packProgram(FRESH, "pacemaker-tools", tools, OPTIONS.banner.js);
-  const launchers = ["systole", "pacemaker-tools"].map((name) => join(ROOT, `runtime/launcher/${name}.ts`));
+  const split = { ...OPTIONS, ...SHORT, plugins, splitting: true, sourcesContent: false, write: false };
+  const { outputFiles } = await build({ ...split, entryPoints });
+  await packProgram(FRESH, name, outputFiles, OPTIONS.banner.js);
+
+  const launcher = join(ROOT, `runtime/launcher/${name}.ts`);
+  const launchers = Object.keys(entryPoints).map((out) => ({ in: launcher, out }));
   await build({ ...OPTIONS, entryPoints: launchers, sourcemap: false, banner: {} });
 }
 
@@ -163,7 +157,9 @@ else {
   };
   const started = new Date();
   try {
-    await writePrograms(programs);
+    const plugins = [await precompiledResponses()];
+    await writePack("systole", programs, plugins);
+    await writePack("pacemaker-tools", { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") }, plugins);
     writeVersion(FRESH, version);
     // Separately: as one more of the programs, it would split them into more chunks to load.
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });

@@ -16,12 +16,19 @@ const CIB = `<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacem
 <operations><op id="web-m" name="monitor" interval="10s"/></operations></primitive></resources><constraints/></configuration>
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`;
 
+/** esbuild gives a hash to all chunks but the entry points, which would start their programs. */
+const LIBRARY_CHUNK = /-[A-Z0-9]{8}\.mjs$/;
+
 async function makeCache(dist: string, name: string, commands: readonly (readonly string[])[]): Promise<void> {
   const program = new PackedProgram(pathToFileURL(`${dist}/`).href, name);
   for (const words of commands) {
     process.argv = [process.execPath, join(dist, `${name}.mjs`), ...words];
-    await program.run();
+    await program.run(`./${name}.mjs`);
   }
+
+  // A node cannot run here, but much of its start is the loading of its modules.
+  await program.run(...program.sources.names().filter((chunk) => LIBRARY_CHUNK.test(chunk)));
+
   const code = program.sources.names().map((chunk) => [chunk, program.script(chunk).createCachedData()] as const);
   writePack(program.cachePath, program.sources.id, new Map(code));
 }

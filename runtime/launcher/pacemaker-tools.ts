@@ -2,4 +2,4 @@
 
 import { PackedProgram } from "./packed-program.ts";
 
-await new PackedProgram(new URL(".", import.meta.url).href, "pacemaker-tools").run();
+await new PackedProgram(new URL(".", import.meta.url).href, "pacemaker-tools").run("./pacemaker-tools.mjs");

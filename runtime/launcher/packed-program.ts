@@ -9,9 +9,6 @@ const { createRequire } = process.getBuiltinModule("node:module");
 const { fileURLToPath } = process.getBuiltinModule("node:url");
 const vm = process.getBuiltinModule("node:vm");
 
-/** The name of the entry point in every pack. */
-const MAIN = "./main.mjs";
-
 /** Built-in modules that take milliseconds to load, and that most commands import but never call. Each exports a plain object. */
 const COSTLY = /^node:(child_process|crypto|zlib|worker_threads|(fs|readline|stream)\/promises)$/;
 
@@ -54,8 +51,8 @@ export class PackedProgram {
     return script;
   }
 
-  /** Each run has its own instances of the modules. */
-  async run(): Promise<void> {
+  /** Runs chunks one after the other. Each call has its own instances of the modules. */
+  async run(...names: readonly string[]): Promise<void> {
     const loaded = new Map<string, Exports>();
     const load = (name: string): Exports => {
       const known = loaded.get(name);
@@ -72,7 +69,7 @@ export class PackedProgram {
       if (/^(file|data):/.test(name)) return importing(name);
       return COSTLY.test(name) ? onFirstUse(() => requireExternal(name)) : requireExternal(name);
     };
-    await load(MAIN).finished;
+    for (const name of names) await load(name).finished;
   }
 }
 

@@ -1,14 +1,9 @@
 #!/usr/bin/env node
-// Becomes dist/systole.mjs, which starts runtime/cli/main.ts.
+// Becomes dist/systole.mjs, and a file of its own for each thread and helper. Each starts the entry point of its name.
 
 import { PackedProgram } from "./packed-program.ts";
 
-/** They start once and run for months. As ES modules, they share chunks with their threads, and source maps explain their stack traces. */
-const DAEMONS = ["node", "arbiter"];
+const { pathname } = new URL(import.meta.url);
+const entryPoint = `.${pathname.slice(pathname.lastIndexOf("/"))}`;
 
-const directory = new URL(".", import.meta.url).href;
-if (DAEMONS.includes(process.argv[2] ?? "")) {
-  // Whoever imports this file with a new query gets a new run.
-  const { finished } = await import(`${directory}systole-main.mjs${new URL(import.meta.url).search}`);
-  await finished;
-} else await new PackedProgram(directory, "systole").run();
+await new PackedProgram(new URL(".", import.meta.url).href, "systole").run(entryPoint);

@@ -76,6 +76,8 @@ async function putProgram(tree: string, node: NodeRelease, bundled: readonly Pac
     if (UNUSED.test(path)) rmSync(join(release, path));
     else if (path.startsWith("node_modules/") && !NATIVE_PROGRAMS.test(path)) chmodSync(join(release, path), 0o644);
   }
+  rmSync(join(release, "dist/maps"), { recursive: true });
+
   await $({ quiet: true })`${node.program} --import tsx runtime/launcher/make-caches.ts ${join(release, "dist")}`;
 }
 

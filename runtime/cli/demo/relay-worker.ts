@@ -8,6 +8,7 @@ import type { RelaySettings } from "./relay.ts";
 
 nameThread("demo-relay");
 const { port, links, cut }: RelaySettings = workerData;
+const bindings: Promise<unknown>[] = [];
 
 for (const link of links) {
   const ends = link.map((addresses, index) => ({ ...addresses, index, socket: createSocket("udp4") }));
@@ -18,7 +19,9 @@ for (const link of links) {
       // The receiver knows the sender by its relayed address. A datagram that cannot be sent is lost, as on any network.
       from.socket.send(bytes, port, to.own, () => {});
     });
-    await once(to.socket.bind({ address: to.relayed, port, exclusive: true }), "listening");
+    bindings.push(once(to.socket.bind({ address: to.relayed, port, exclusive: true }), "listening"));
   }
 }
-parentPort?.postMessage("listening");
+
+// A rejection ends the thread with that error.
+void Promise.all(bindings).then(() => parentPort?.postMessage("listening"));

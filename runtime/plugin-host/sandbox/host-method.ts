@@ -2,7 +2,7 @@
 
 import type { Static, TObject } from "typebox";
 import * as Type from "typebox";
-import { Compile } from "typebox/compile";
+import { Compile, type Validator } from "typebox/compile";
 import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import type { HostContext } from "../capabilities/context.ts";
 
@@ -42,7 +42,8 @@ export function method<Schema extends TObject>(
   perform: (context: HostContext, args: Static<Schema>, sockets: GuestSockets) => Promise<unknown>,
   trace: Trace | "hidden" = {},
 ): HostMethod {
-  const check = Compile(schema);
+  // Compiled at the first call: all methods together would be a tenth of a node's start.
+  let check: Validator<Record<never, never>, Schema> | undefined;
   const names = Object.keys(schema.properties);
   const response: HostMethod["answer"] = async (context, args, sockets) => {
     const given: Record<string, unknown> = {};
@@ -50,6 +51,8 @@ export function method<Schema extends TObject>(
       // JSON turns undefined into null in arrays.
       if (argument !== null) given[names[index] ?? ""] = argument;
     }
+
+    check ??= Compile(schema);
     if (check.Check(given)) return await perform(context, given, sockets);
     const [error] = check.Errors(given);
     const where = `${error?.instancePath.slice(1).replaceAll("/", ".") ?? ""}`;
