@@ -16,6 +16,7 @@ import {
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { tsImport } from "tsx/esm/api";
 import { buildConsole } from "./build-console.mjs";
 import { makeCaches, packProgram, precompiledResponses } from "./build-packs.mjs";
 import { writeTypes } from "./build-types.mjs";
@@ -117,6 +118,12 @@ async function writeTools() {
   }
 }
 
+/** Lets a node list and describe the bundled plugins without starting them. */
+async function writeSummaries() {
+  const { writeSummary } = await tsImport("./plugin-host/catalogue/bundled.ts", import.meta.url);
+  for (const name of Object.keys(pluginEntries())) await writeSummary(join(FRESH, `${name}.mjs`));
+}
+
 /** Writes a pack with these entry points, and a launcher for each. */
 async function writePack(name, entryPoints, plugins) {
   // Dynamic imports (undici) stay lazy.
@@ -165,6 +172,7 @@ else {
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
     // Each plugin is one self-contained file.
     await build({ ...CLOSED, entryPoints: pluginEntries() });
+    await writeSummaries();
     await build({
       ...CLOSED,
       minify: true,

@@ -465,8 +465,12 @@ test("no export is reassigned: the launcher copies the exports of each chunk", (
 });
 
 test("every export is used", () => {
-  // The launcher takes these from the built programs.
-  const imported = new Set(["runtime/cli/main.ts#finished", "runtime/pacemaker-tools/main.ts#finished"]);
+  // The launcher and the build load these by name.
+  const imported = new Set([
+    "runtime/cli/main.ts#finished",
+    "runtime/pacemaker-tools/main.ts#finished",
+    "runtime/plugin-host/catalogue/bundled.ts#writeSummary",
+  ]);
   for (const source of [...sources, ...tests]) {
     const names = /(?:import|export)\s+(?:type\s+)?\{([^}]*)\}\s*from\s*["']([^"']+)["']/g;
     for (const [, list = "", specifier = ""] of source.text.matchAll(names)) {

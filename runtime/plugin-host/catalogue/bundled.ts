@@ -1,12 +1,14 @@
 // Finds the bundled plugins and reads their manifests without a node. They are part of this program, so they need no sandbox.
 
 import { existsSync, readdirSync } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf } from "../../model/plugin-kinds.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
+import type { Summary } from "../sandbox/wire.ts";
 import type { PluginReference } from "../types.ts";
 import { API_VERSIONS } from "./api-version.ts";
 import { checkManifest, type Manifest } from "./manifest.ts";
@@ -35,7 +37,25 @@ export async function bundledManifest({ kind, name }: PluginReference): Promise<
     const hint = didYouMean(name, [...files.keys()]);
     return `${referenceOf(kind, name)} is not a plugin of this release.${hint} A cluster may have others: "systole cib apply FILE --plan" asks it.`;
   }
+  return checkManifest(await bundledSummary(file), `plugins/${KINDS[kind].folder}/${name}`);
+}
+
+/** The definition of a bundled plugin as data. The build stores it beside the plugin, so that no code has to run for it. */
+export async function bundledSummary(file: string): Promise<Summary> {
+  return FROM_SOURCE ? await importSummary(file) : JSON.parse(await readFile(summaryFile(file), "utf8"));
+}
+
+/** For the build. */
+export async function writeSummary(file: string): Promise<void> {
+  await writeFile(summaryFile(file), JSON.stringify(await importSummary(file)));
+}
+
+function summaryFile(file: string): string {
+  return file.replace(/\.mjs$/, ".json");
+}
+
+async function importSummary(file: string): Promise<Summary> {
   const loaded: unknown = await import(pathToFileURL(file).href);
   const exported = typeof loaded === "object" && loaded !== null && "default" in loaded ? loaded.default : undefined;
-  return checkManifest(summarize(exported, PLUGIN_KINDS, API_VERSIONS), `plugins/${KINDS[kind].folder}/${name}`);
+  return summarize(exported, PLUGIN_KINDS, API_VERSIONS);
 }

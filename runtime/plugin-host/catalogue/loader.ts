@@ -15,7 +15,8 @@ import { markClosed } from "../package/closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
 import { FROM_SOURCE } from "../package/release-file.ts";
 import { PluginError } from "../plugin-error.ts";
-import { bundledFiles } from "./bundled.ts";
+import type { Summary } from "../sandbox/wire.ts";
+import { bundledFiles, bundledSummary } from "./bundled.ts";
 import type { Trust } from "./description.ts";
 import { checkTransport, type Manifest } from "./manifest.ts";
 
@@ -39,8 +40,11 @@ export interface FoundPlugin {
   readonly problem?: PluginError;
 }
 
-/** Runs a plugin in the sandbox to get its manifest. Rejects with PluginError. */
-export type Evaluate = (source: PluginSource) => Promise<{ readonly manifest: Manifest; readonly trust: Trust }>;
+/** Runs a plugin in the sandbox to get its manifest. With the `summary` of a bundled plugin, it need not. Rejects with PluginError. */
+export type Evaluate = (
+  source: PluginSource,
+  summary?: Summary,
+) => Promise<{ readonly manifest: Manifest; readonly trust: Trust }>;
 
 export interface LoaderOptions {
   /** Paths or package names, relative to `pluginsBase`. */
@@ -112,7 +116,10 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
     const bytes = await readFile(module);
     if (module === file) markClosed(bytes);
     const source = { shown, module, text: bytes.toString("utf8") };
-    const { manifest, trust } = kind === "transport" ? await importedTransport(source) : await options.evaluate(source);
+    const { manifest, trust } =
+      kind === "transport"
+        ? await importedTransport(source)
+        : await options.evaluate(source, await bundledSummary(file));
     if (manifest.kind !== kind || manifest.name !== name) {
       throw new PluginError(
         "plugin-manifest",

@@ -16,7 +16,7 @@ import {
   type LoaderOptions,
   type PluginSource,
 } from "../catalogue/loader.ts";
-import type { Manifest } from "../catalogue/manifest.ts";
+import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { Drain } from "../trust/drain.ts";
@@ -138,6 +138,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging }: Plu
   });
   return {
     start,
+    allowed,
     trust,
     confinement,
     closeAll: () => Promise.all([...all].map((pluginProcess) => pluginProcess.close())),
@@ -187,7 +188,7 @@ class Running {
 
 /** Starts no process until one is requested. */
 export function openPluginPool(options: PluginPoolOptions): PluginPool {
-  const { start, trust, confinement, closeAll } = createStarter(options);
+  const { start, allowed, trust, confinement, closeAll } = createStarter(options);
   /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
   const wanted = new Map<string, UsedPlugin & { readonly pluginProcess?: PluginProcess }>();
@@ -198,7 +199,12 @@ export function openPluginPool(options: PluginPoolOptions): PluginPool {
 
   const loader = createLoader({
     ...options,
-    async evaluate(source) {
+    async evaluate(source, summary) {
+      if (summary !== undefined) {
+        allowed(source.shown);
+        return { manifest: checkManifest(summary, source.shown, options.apis), trust };
+      }
+
       const plugin = await start(source);
       const name = nameOf(plugin.manifest);
       // Keeps the process that was started for the evaluation, if the plugin is needed.

@@ -15,15 +15,10 @@ import { describeInSandbox } from "../../../../runtime/plugin-host/sandbox/descr
 const directory = mkdtempSync(join(tmpdir(), "systole-loader-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-const evaluations = new Map<string, ReturnType<Evaluate>>();
-
-/** Every loader also evaluates all bundled plugins, so their results are cached. */
-const evaluate: Evaluate = (source) => {
-  if (!source.shown.startsWith("plugins/")) return describeInSandbox(source);
-  const evaluation = evaluations.get(source.shown) ?? describeInSandbox(source);
-  evaluations.set(source.shown, evaluation);
-  return evaluation;
-};
+const evaluate: Evaluate = async (source, summary) =>
+  summary === undefined
+    ? await describeInSandbox(source)
+    : { manifest: checkManifest(summary, source.shown), trust: "sandboxed" };
 
 function loaderOf(...plugins: readonly string[]): Loader {
   return createLoader({ plugins, pluginsBase: directory, bundleFolder: join(directory, "bundles"), evaluate });
@@ -67,6 +62,16 @@ test("a TypeScript plugin by path and a package by name are bundled and loaded",
   assert.equal((await loader.find("resource-agent", "mine")).manifest.name, "mine");
   assert.equal((await loader.find("resource-agent", "packaged")).kind, "resource-agent");
   assert.equal((await loader.find("resource-agent", "dummy")).manifest.name, "dummy");
+});
+
+test("the stored manifest of each bundled plugin is the one that it has in the sandbox", async () => {
+  const sandboxed = (await loaderOf().all()).filter(({ kind }) => kind !== "transport");
+  assert.ok(sandboxed.length > 20);
+
+  for (const { name, source, manifest } of sandboxed) {
+    assert.ok(source, name);
+    assert.deepEqual(manifest, (await describeInSandbox(source)).manifest, name);
+  }
 });
 
 test("a missing plugin is reported", async () => {
