@@ -8,13 +8,13 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
 import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
 
-const CONNECT_INTERVAL_MS = 20;
+const CONNECT_INTERVAL_MS = 80;
 /** A frozen node stays silent until it is killed, and one on a busy machine is slow. */
 const CONNECT_TIMEOUT_MS = 30_000;
 /** Longer than for a command: all nodes of the demonstration share one machine. */
 const STATUS_TIMEOUT_MS = 30_000;
-/** The status is also read without a push, at this interval. */
-const REFRESH_INTERVAL_MS = 250;
+/** Some changes of the status are not pushed. Most of them follow a push, so the poll backs off while the node is quiet. */
+const POLL_INTERVAL_MS = { min: 250, max: 1_000 } as const;
 
 export interface NodeReport {
   readonly node: DemoNode;
@@ -31,6 +31,8 @@ class NodeWatch {
   #closed = false;
   #reading = false;
   #again = false;
+  #pollTimer: NodeJS.Timeout | undefined;
+  #pollDelayMs = 0;
 
   constructor(node: DemoNode, changed: () => void, onEvent: (event: ClusterEvent) => void) {
     this.node = node;
@@ -41,10 +43,22 @@ class NodeWatch {
 
   close(): void {
     this.#closed = true;
+    clearTimeout(this.#pollTimer);
     this.client?.close();
   }
 
-  async refresh(): Promise<void> {
+  #poll(delayMs: number): void {
+    clearTimeout(this.#pollTimer);
+    if (this.#closed) return;
+
+    this.#pollDelayMs = delayMs;
+    this.#pollTimer = setTimeout(() => {
+      void this.#refresh();
+      this.#poll(Math.min(2 * delayMs, POLL_INTERVAL_MS.max));
+    }, delayMs);
+  }
+
+  async #refresh(): Promise<void> {
     this.#again = true;
     if (this.#reading) return;
     this.#reading = true;
@@ -67,9 +81,11 @@ class NodeWatch {
         this.client = client;
         await client.subscribe(0, (push) => {
           if (push.push === "event") this.#onEvent(push.event);
-          else void this.refresh();
+          else void this.#refresh();
+          if (this.#pollDelayMs > POLL_INTERVAL_MS.min) this.#poll(POLL_INTERVAL_MS.min);
         });
-        void this.refresh();
+        void this.#refresh();
+        this.#poll(POLL_INTERVAL_MS.min);
         await client.closed;
       } catch (error) {
         if (!(error instanceof SystoleError)) throw error;
@@ -86,7 +102,6 @@ class NodeWatch {
 export class ClusterWatch {
   readonly #nodes: readonly NodeWatch[];
   readonly #listeners = new Set<() => void>();
-  readonly #timer: NodeJS.Timeout;
   readonly events: ClusterEvent[] = [];
   readonly #onEvent: (event: ClusterEvent, node: DemoNode) => void;
 
@@ -100,9 +115,6 @@ export class ClusterWatch {
           (event) => this.#event(event, node),
         ),
     );
-    this.#timer = setInterval(() => {
-      for (const node of this.#nodes) void node.refresh();
-    }, REFRESH_INTERVAL_MS);
   }
 
   /** The latest status of each reachable node. */
@@ -148,7 +160,6 @@ export class ClusterWatch {
   }
 
   close(): void {
-    clearInterval(this.#timer);
     for (const node of this.#nodes) node.close();
   }
 
