@@ -22,8 +22,10 @@ export interface JobResult {
 
 const NAMESPACES = ["unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const WITHOUT_REAL_TIME = ["setpriv", "--bounding-set", "-sys_nice"];
-/** Shards compute on busy cores, and most of their objects are short-lived. */
-const SHARD_FLAGS = ["--min-semi-space-size=32", "--max-semi-space-size=32", "--single-threaded-gc"];
+/** All cores are busy, so the collector's helper threads would only wait for each other. */
+const GC_FLAG = "--single-threaded-gc";
+/** Shards compute, and most of their objects are short-lived. */
+const SHARD_FLAGS = ["--min-semi-space-size=32", "--max-semi-space-size=32"];
 const OUTPUT_SHOWN_CHARACTERS = 4_000;
 
 const succeeds = ([program = "", ...args]: readonly string[]): boolean => spawnSync(program, args).status === 0;
@@ -50,6 +52,7 @@ function commandOf(job: Job, program: string, logs: string): string[] {
     !job.realTime && CAN_DROP_REAL_TIME ? WITHOUT_REAL_TIME : [],
     ["bash", join(import.meta.dirname, "job.sh"), join(logs, "times"), isolated ? "isolated" : "plain"],
     process.execPath,
+    GC_FLAG,
     job.files.length > 1 ? SHARD_FLAGS : [],
     `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
     `--test-reporter-destination=${join(logs, "records.jsonl")}`,
