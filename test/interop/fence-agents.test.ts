@@ -1,7 +1,7 @@
 // Describes and validates every fence agent of the distribution from its metadata. No other action is called.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe-installed.ts";
@@ -9,13 +9,14 @@ import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";
 import { pairs } from "../lab/cluster.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
+import { requires } from "../lab/requires.ts";
 
 const DIRECTORY = "/usr/sbin";
 /** These cannot report whether a node is off. */
 const REFUSED = ["heuristics_ping", "kdump", "ovh", "rcd_serial", "sbd", "watchdog"].map((name) => `fence_${name}`);
 const TOOLS = ["fence_ack_manual", "fence_virtd"];
 
-const skip = !existsSync(`${DIRECTORY}/fence_ipmilan`) && "missing: fence agents (Debian: fence-agents)";
+const skip = requires({ [`${DIRECTORY}/fence_ipmilan`]: "fence-agents" });
 const agents = new InstalledFenceAgents([DIRECTORY]);
 const lookup = (type: string) => agents.lookup(type);
 

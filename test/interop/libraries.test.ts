@@ -16,9 +16,12 @@ import { listen, scratchDirectory, selfSigned } from "../process/standard/sandbo
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
-const skip = existsSync(POSTGRESQL)
-  ? requires({ "redis-server": "redis-server", openssl: "openssl", setpriv: "util-linux" })
-  : `missing: ${POSTGRESQL} (Debian: postgresql)`;
+const skip = requires({
+  [POSTGRESQL]: "postgresql",
+  "redis-server": "redis-server",
+  openssl: "openssl",
+  setpriv: "util-linux",
+});
 
 /** The service that an agent controls, observed without the agent. */
 interface Service {

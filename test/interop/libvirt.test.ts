@@ -6,14 +6,14 @@ import { test } from "node:test";
 import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import libvirt from "../../plugins/fence/libvirt.ts";
+import { requires } from "../lab/requires.ts";
 
 const URI = "test:///default";
 /** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run starts with a new domain, so it can be retried. */
 const TIMEOUT_MS = 10_000;
 const ATTEMPTS = 12;
 
-const skip =
-  spawnSync("virsh", ["--version"]).error !== undefined && "missing: the program virsh (Debian: libvirt-clients)";
+const skip = requires({ virsh: "libvirt-clients" });
 const { power, setPower, list, check } = libvirt.spec;
 
 /** The domain after these commands. The device's mutating commands are appended, and all are replayed before the next one. */

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { requires } from "../lab/requires.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../reference-cases.ts";
 import { FakeNode, NOON_EPOCH_MS } from "../unit/cli/fake-node.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
@@ -15,8 +15,7 @@ const SAMPLE_SIZE = 8;
 /** Between them: bundles, guests, failures, fail counts, tickets, bans and stop-all-resources. */
 const RICH_CASES = ["bundle-order-fencing", "bug-cl-5247", "ticket-clone-14", "stop-all-resources"];
 
-const hasTools = existsSync(SCHEMA) && spawnSync("xmllint", ["--version"]).status === 0;
-const skip = skipReferenceCases || (!hasTools && "missing: pacemaker-cli-utils and libxml2-utils");
+const skip = skipReferenceCases || requires({ [SCHEMA]: "pacemaker-cli-utils", xmllint: "libxml2-utils" });
 
 test("the output equals that of Debian's tools, apart from the listed differences", { skip }, async () => {
   let compared = 0;

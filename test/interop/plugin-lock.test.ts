@@ -10,11 +10,9 @@ import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { addPluginEdits, updatePluginEdits } from "../../runtime/model/edits/plugin.ts";
 import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
+import { requires } from "../lab/requires.ts";
 
-const missing = ["crm_verify", "crm_simulate", "crm_attribute"].find(
-  (tool) => spawnSync(tool, ["--version"]).status !== 0,
-);
-const skip = missing === undefined ? false : `${missing} is missing: install pacemaker-cli-utils`;
+const skip = requires({ crm_simulate: "pacemaker-cli-utils" });
 
 const CIB =
   parseXml(`<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1"><configuration>

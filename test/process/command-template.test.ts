@@ -20,10 +20,11 @@ import { processFacts } from "../../runtime/os/processes/proc.ts";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
 
 const AGENT = join(ROOT, "templates/resource-agent-command/example-service.ts");
 const REDIS = spawnSync("sh", ["-c", "command -v redis-server"], { encoding: "utf8" }).stdout.trim();
-const skip = REDIS === "" && "missing: redis-server";
+const skip = requires({ "redis-server": "redis-server" });
 /** OCF exit codes. */
 const [OK, FAILED, STOPPED] = [0, 1, 7];
 
@@ -126,7 +127,7 @@ print(subprocess.call(sys.argv[1:], stdin=subprocess.DEVNULL, stdout=subprocess.
 sys.stdin.read()`;
 
 test("a server that died is stopped, also as a zombie and without its program", {
-  skip: skip || (spawnSync("python3", ["-V"]).status !== 0 && "missing: python3"),
+  skip: skip || requires({ python3: "python3" }),
 }, async (t) => {
   const { path, instance } = deployment(t);
   const one = instance("one");

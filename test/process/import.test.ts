@@ -1,10 +1,11 @@
 // Tests real nodes whose configuration and services are imported from Corosync and Heartbeat files.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../lab/cluster.ts";
+import { requires } from "../lab/requires.ts";
 
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 
@@ -18,7 +19,7 @@ function corosyncConf(count: number): string {
 }
 
 test("nodes start from an imported corosync.conf, and accept the services of a haresources file", {
-  skip: existsSync(AGENT) ? false : `missing: ${AGENT}`,
+  skip: requires({ [AGENT]: "resource-agents" }),
 }, async (t) => {
   const cluster = await Cluster.create(t);
   const source = join(cluster.directory, "corosync.conf");

@@ -14,6 +14,7 @@ import { validateCib } from "../../../runtime/model/validate.ts";
 import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.ts";
 import type { PluginDescription } from "../../../runtime/plugin-host/catalogue/description.ts";
+import { requires } from "../../lab/requires.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));
@@ -71,8 +72,7 @@ test("the example of each plugin is valid in a CIB", async () => {
   }
 });
 
-const groff = spawnSync("groff", ["--version"]).status === 0;
-test("man reports no warnings", { skip: groff ? false : "missing: groff" }, () => {
+test("man reports no warnings", { skip: requires({ groff: "groff-base" }) }, () => {
   const man = [...pagesOf(odd).values()][1] ?? "";
   const { stdout, stderr } = spawnSync("groff", ["-man", "-Tascii", "-ww"], { input: man, encoding: "utf8" });
   assert.equal(stderr, "");

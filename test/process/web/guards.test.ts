@@ -1,7 +1,7 @@
 // The guards of `systole web`, by plain HTTP against the real command. They need no node.
 
 import assert from "node:assert/strict";
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { connect } from "node:net";
@@ -14,6 +14,7 @@ import { issueToken } from "../../../runtime/web/auth/token.ts";
 import { TokenDirectory } from "../../../runtime/web/auth/token-directory.ts";
 import { eventually } from "../../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../../lab/cluster.ts";
+import { requires } from "../../lab/requires.ts";
 import { logIn, openFeed, send, spawnWeb, systole } from "./http-client.ts";
 
 const LIMIT = { timeout: WAIT_MS };
@@ -193,7 +194,7 @@ test("it refuses to start where it could not be safe", LIMIT, () => {
   assert.equal(code("--dir", shared), "directory-permission");
 });
 
-const opensslMissing = spawnSync("openssl", ["version"]).status !== 0 && "missing: openssl";
+const opensslMissing = requires({ openssl: "openssl" });
 
 test("with TLS, it answers to the names in its certificate", { ...LIMIT, skip: opensslMissing }, async (t) => {
   const openssl = (line: string) => execFileSync("openssl", line.split(" "), { cwd: directory, stdio: "ignore" });

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import { after, test } from "node:test";
 import { adoptOrphans } from "../../../../runtime/os/orphans.ts";
 import { killNodeProcesses } from "../../../../runtime/os/processes/kill-all.ts";
@@ -11,6 +10,7 @@ import { claimNode, markOf } from "../../../../runtime/os/processes/marks.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
 import { eventually } from "../../../eventually.ts";
+import { requires } from "../../../lab/requires.ts";
 import { freshSpawner, PATIENCE } from "../programs/spawner-fixture.ts";
 
 const STATE_DIRECTORY = `/lost-marks-${process.pid}`;
@@ -18,7 +18,6 @@ const DAEMON = "ulimit -S -x hard; setsid env -i sleep 100 >/dev/null 2>&1 & ech
 
 const earlierChild = spawn("sleep", ["300"], { stdio: "ignore" });
 const skip = claimNode(STATE_DIRECTORY) === undefined && "missing: Linux with the package koffi";
-const hasRunuser = process.getuid?.() === 0 && existsSync("/usr/sbin/runuser");
 adoptOrphans();
 watchMarks();
 
@@ -36,7 +35,7 @@ async function bash(script: string): Promise<number> {
 const untilMarked = (pid: number) => eventually(() => markOf(pid) === markOf("self"), "the daemon is marked", PATIENCE);
 
 test("a daemon that is started through runuser is marked again", {
-  skip: hasRunuser ? skip : "missing: root and runuser",
+  skip: skip || requires("root", { "/usr/sbin/runuser": "util-linux" }),
 }, async () => {
   await untilMarked(await bash(`/usr/sbin/runuser -u root -- bash -c '${DAEMON}'`));
 });

@@ -1,14 +1,14 @@
 // Tests running programs as another user: only the user, groups and variables change.
 
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
 import { startAsUser } from "../../../../runtime/os/programs/user.ts";
+import { requires } from "../../../lab/requires.ts";
 
 const around = { signal: new AbortController().signal, childEnvironment: { MARK: "n1" } };
 const isRoot = process.getuid?.() === 0;
-const skip = isRoot && existsSync("/usr/bin/setpriv") ? false : "missing: root and setpriv";
+const skip = requires("root", { "/usr/bin/setpriv": "util-linux" });
 const start = { program: "id", args: [], directory: "/" };
 const same = (variables: Readonly<Record<string, string>>) => ({ PATH: process.env["PATH"] ?? "", ...variables });
 

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { processTree } from "../../../../runtime/plugin-host/sandbox/memory.ts";
 import { eventually } from "../../../eventually.ts";
+import { requires } from "../../../lab/requires.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-orphan-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -31,7 +32,7 @@ function runs(pid: number): boolean {
 }
 
 for (const wall of ["wall", "no wall"]) {
-  const missing = wall === "wall" && !existsSync("/usr/bin/bwrap") ? "missing: bubblewrap" : false;
+  const missing = wall === "wall" && requires({ "/usr/bin/bwrap": "bubblewrap" });
   test(`a host that is killed takes its plugins with it (${wall})`, { timeout: 600_000, skip: missing }, async () => {
     writeFileSync(join(directory, "loops.ts"), LOOPS);
     const program = fileURLToPath(new URL("./orphan-host.ts", import.meta.url));

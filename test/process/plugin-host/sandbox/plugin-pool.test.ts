@@ -1,7 +1,7 @@
 // Tests misbehaving plugins in real processes: each harms only itself, gets an accurate outcome, and recovers.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -9,6 +9,7 @@ import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import type { PluginEvent, PluginHost, PluginLogLine, SandboxPolicy } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
+import { requires } from "../../../lab/requires.ts";
 
 const LIMIT = { timeout: 600_000 };
 const directory = mkdtempSync(join(tmpdir(), "systole-residents-"));
@@ -242,8 +243,7 @@ function innermost(pid: number): number {
 }
 
 for (const wall of [true, false]) {
-  const missing =
-    process.getuid?.() !== 0 ? "needs root" : wall && !existsSync("/usr/bin/bwrap") ? "missing: bubblewrap" : false;
+  const missing = requires("root", wall ? { "/usr/bin/bwrap": "bubblewrap" } : {});
   test(`plugins do not run as root, though what the host runs for them does (${wall ? "with" : "without"} bubblewrap)`, {
     ...LIMIT,
     skip: missing,

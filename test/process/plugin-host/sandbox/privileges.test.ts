@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { requires } from "../../../lab/requires.ts";
 
 const ROOT = dirname(fileURLToPath(new URL("../../../../package.json", import.meta.url)));
 const SETPRIV = "/usr/bin/setpriv";
@@ -49,8 +50,7 @@ async function guestWhere(change: string): Promise<string[]> {
   }
 }
 
-const skip =
-  process.getuid?.() !== 0 ? "needs root" : existsSync(SETPRIV) ? false : "missing: setpriv (package util-linux)";
+const skip = requires("root", { [SETPRIV]: "util-linux" });
 const NOBODY = ["65534 65534 65534 65534", "65534 65534 65534 65534", "", "0000000000000000", "0000000000000000"];
 
 test("with setpriv", { skip }, async () => {
