@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -31,6 +31,13 @@ describe("an exported agent", () => {
     chmodSync(directory, 0o755);
   });
   after(() => rmSync(directory, { recursive: true, force: true }));
+
+  test("names its licences", () => {
+    assert.match(
+      readFileSync(join(agents, "dummy"), "utf8").slice(0, 1_000),
+      /^\/\/ .*Apache-2\.0.*LGPL-2\.1-or-later/m,
+    );
+  });
 
   test("of each kind describes itself", () => {
     for (const name of names) {

@@ -7,9 +7,14 @@ import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 /** The global name of each program. */
 const PROGRAMS = { "fence-agent": "systoleFenceAgent", "ocf-agent": "systoleOcfAgent" } as const;
 
+/** Users pass exported agents on without the package. */
+const LICENCE_COMMENT = `// Contains code of Systole (Apache-2.0), code derived from Pacemaker (LGPL-2.1-or-later), and npm packages under their own licences.
+// Distribute it only with the NOTICE and the licence texts of the Systole release that exported it.`;
+
 /** Appends a call of the program's `runAgent` with `exported`. */
 export async function standaloneScript(program: keyof typeof PROGRAMS, exported: object): Promise<string> {
-  return `${(await textOf(program)).trimEnd()}\n${PROGRAMS[program]}.runAgent(${JSON.stringify(exported)});\n`;
+  const call = `${PROGRAMS[program]}.runAgent(${JSON.stringify(exported)});`;
+  return `${LICENCE_COMMENT}\n${(await textOf(program)).trimEnd()}\n${call}\n`;
 }
 
 async function textOf(program: keyof typeof PROGRAMS): Promise<string> {
