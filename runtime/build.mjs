@@ -131,8 +131,8 @@ async function writePack(name, entryPoints, plugins) {
   const { outputFiles } = await build({ ...split, entryPoints });
   await packProgram(FRESH, name, outputFiles, OPTIONS.banner.js);
 
-  const launcher = join(ROOT, `runtime/launcher/${name}.ts`);
-  const launchers = Object.keys(entryPoints).map((out) => ({ in: launcher, out }));
+  const launcherOf = (out) => join(ROOT, `runtime/launcher/${out === name ? name : "helper"}.ts`);
+  const launchers = Object.keys(entryPoints).map((out) => ({ in: launcherOf(out), out }));
   await build({ ...OPTIONS, entryPoints: launchers, sourcemap: false, banner: {} });
 }
 

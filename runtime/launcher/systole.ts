@@ -1,9 +1,6 @@
 #!/usr/bin/env node
-// Becomes dist/systole.mjs, and a file of its own for each thread and helper. Each starts the entry point of its name.
+// Becomes dist/systole.mjs, which starts runtime/cli/main.ts.
 
 import { PackedProgram } from "./packed-program.ts";
 
-const { pathname } = new URL(import.meta.url);
-const entryPoint = `.${pathname.slice(pathname.lastIndexOf("/"))}`;
-
-await new PackedProgram(new URL(".", import.meta.url).href, "systole").run(entryPoint);
+await new PackedProgram(new URL(".", import.meta.url).href, "systole").run("./systole.mjs");
