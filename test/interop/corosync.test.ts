@@ -7,6 +7,7 @@ import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
+import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
@@ -98,9 +99,12 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: requ
   });
 
   await cluster.runs(n1, "app", (on) => on === victim.name);
-  const output = await Promise.all(cluster.nodes.map((node) => cluster.systole(node, "cib", "query")));
-  const [first, ...others] = output.map(({ out }) => parseXml(out));
-  for (const other of others) assert.deepEqual(other, first);
+  await eventually(async () => {
+    const output = await Promise.all(cluster.nodes.map((node) => cluster.systole(node, "cib", "query")));
+    const [first, ...others] = output.map(({ out }) => parseXml(out));
+    for (const other of others) assert.deepEqual(other, first);
+    return true;
+  }, "all nodes have the same CIB");
 
   await t.test("a node that is stopped leaves, and is not fenced", async () => {
     const since = cluster.watch.events.length;

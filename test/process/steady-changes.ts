@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
+import { eventually } from "../eventually.ts";
 import { Client } from "../lab/client.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 
@@ -57,10 +58,16 @@ export class SteadyChanges {
     await this.#client.stop();
     const [first] = this.#cluster.nodes;
     assert.ok(first);
-    await put(this.#cluster, first, this.#client.sent + 1);
+    const last = this.#client.sent + 1;
+    await put(this.#cluster, first, last);
+
+    // The change is on every disk now, but another node shows it only when it has learnt of the commit.
     for (const node of this.#cluster.nodes) {
-      const { element } = await this.#cluster.client(node).call("cib-query", { section: "configuration" });
-      assert.equal(valueIn(element), `${this.#client.sent + 1}`, node.name);
+      await eventually(async () => {
+        const { element } = await this.#cluster.client(node).call("cib-query", { section: "configuration" });
+        assert.equal(valueIn(element), `${last}`);
+        return true;
+      }, `${node.name} has the last change`);
     }
   }
 }
