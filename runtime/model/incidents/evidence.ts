@@ -30,6 +30,10 @@ interface Term {
   readonly departures: Evidence[];
   /** When it last had quorum before this term. */
   readonly quorateBeforeMs: number;
+  /** It is the node's first, or follows one with quorum. */
+  readonly isFresh: boolean;
+  /** The node has started, and was waiting for the others when this term began. */
+  readonly isForming: boolean;
   coordinator?: string | undefined;
   /** When it last reported quorum in this term. */
   quorateMs?: number;
@@ -41,12 +45,13 @@ export function evidenceOf(events: readonly HistoryEvent[], fences: readonly Fen
   const terms = termsOf(recorded);
   const all = withFenceHistory(recorded, fences);
   const fenced = all.filter(({ code }) => code === "fenced");
-  const changes = terms.filter(({ departures }) => departures.length > 0);
+  const changes = terms.filter(({ departures, isForming }) => departures.length > 0 && !isForming);
   const overruled = new Set(terms.filter((term) => isOutvoted(term, changes) || lostFenceRace(term, changes, fenced)));
   const dropped = new Set([
     ...[...overruled].flatMap((term) => term.events),
     ...repeatedDepartures(changes.filter((term) => !overruled.has(term))),
     ...terms.flatMap(passingQuorumLosses),
+    ...terms.flatMap(formingDepartures),
   ]);
   return all.filter((event) => !dropped.has(event)).sort((one, other) => one.epochMs - other.epochMs);
 }
@@ -62,13 +67,26 @@ function termsOf(events: readonly Evidence[]): Term[] {
     if (term === undefined || (isViewChange && (term.coordinator !== undefined || isOver(term, event)))) {
       const quorateBeforeMs = term?.quorateMs ?? term?.quorateBeforeMs ?? Number.NEGATIVE_INFINITY;
       if (term !== undefined) term.endMs = event.epochMs;
-      term = { by, startMs: event.epochMs, events: [], departures: [], quorateBeforeMs };
+      const isFresh = term === undefined || term.quorateMs !== undefined;
+      const isForming = term !== undefined && isWaiting(term);
+      term = { by, startMs: event.epochMs, events: [], departures: [], quorateBeforeMs, isFresh, isForming };
       terms.push(term);
       latest.set(by, term);
     }
     add(term, event);
   }
   return terms;
+}
+
+/** Only a node that has started lacks quorum without having seen a departure. */
+function isWaiting({ coordinator, quorateMs, isFresh, isForming, events }: Term): boolean {
+  if (coordinator === undefined || quorateMs !== undefined) return false;
+  return isForming || (isFresh && !events.some(({ code }) => code === "departed"));
+}
+
+/** Starting nodes find each other one link at a time, so a view can lack a member of the one before. */
+function formingDepartures({ isForming, departures }: Term): Evidence[] {
+  return isForming ? departures : [];
 }
 
 /** A term without an established view: the history begins within it, or its node ended. */

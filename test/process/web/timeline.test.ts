@@ -43,6 +43,7 @@ test("events are searched and follow the cluster; an operator's fence is an inci
   assert.deepEqual(
     incident.faults.map(({ kind }) => kind),
     ["node-fenced"],
+    JSON.stringify(incident.faults),
   );
 
   await show(page, "incidents/20200101-000000-n1");

@@ -202,3 +202,26 @@ test("a monitor that fails after a failed start is not where the downtime begins
   const { notes } = incident([...failed, ...RECOVERY.slice(1)], statusWith(60_000, { runsOn: "n3" }));
   assert.deepEqual(notes, []);
 });
+
+test("a node that drops out of a view while the cluster is still forming is not lost", () => {
+  const waiting = { node: "n1", severity: "warning" } as const;
+  const events = [
+    at(0, "view view"),
+    at(1, "standing no-quorum", waiting),
+    at(300, "view view"),
+    at(310, "standing no-quorum", waiting),
+    at(400, "view departed", { node: "n2", severity: "warning" }),
+    at(400, "view view"),
+    at(410, "standing no-quorum", waiting),
+    at(500, "view view"),
+    at(510, "standing primary", { node: "n1" }),
+    at(9_000, "fence fence-begins", { node: "n2", severity: "warning" }),
+    at(9_500, "fence fenced", { node: "n2", durationMs: 500 }),
+  ];
+
+  const { faults } = incident(events, statusWith(60_000, {}));
+  assert.deepEqual(
+    faults.map(({ kind }) => kind),
+    ["node-fenced"],
+  );
+});
