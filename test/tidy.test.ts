@@ -176,18 +176,16 @@ test("other layers import the plugin host only through its entry points", () => 
 /** The scheduler's directories and files, lowest first; those on one line do not import one another. */
 const SCHEDULER = "runtime/services/scheduler/";
 const STAGES = [
-  ["result.ts"],
-  ["state"],
-  ["action"],
-  ["unpack", "constraints"],
-  ["placement"],
-  ["operations"],
-  ["orders"],
-  ["explain"],
+  ["result.ts", "digest-text.ts"],
+  ["define"],
+  ["observe"],
+  ["compile"],
+  ["place", "verify", "read.ts"],
+  ["steps"],
+  ["chores"],
+  ["order"],
   ["graph"],
-  ["variants.ts"],
-  ["cluster.ts"],
-  ["plan.ts"],
+  ["explain"],
   ["schedule.ts"],
 ];
 
@@ -338,7 +336,6 @@ test("the bundled plugins do I/O only through ctx", () => {
 /** Files that may iterate over attribute sets without resolving the effective value, each with its reason. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/pacemaker-tools/resource/attributes.ts": "finds the pair to change, by its id or that of its set",
-  "runtime/compat/simulate/history-edit.ts": "edits the status as crm_simulate does",
   "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",
   "runtime/node/diagnostics/known-secrets.ts": "a secret is one in every set",

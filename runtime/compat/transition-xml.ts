@@ -9,10 +9,8 @@ const FEATURE_SET = "3.20.5";
 const TAGS = { resource: "rsc_op", pseudo: "pseudo_event", cluster: "crm_event" } as const;
 
 export function transitionElement(graph: TransitionGraph, transitionId: number): Element {
-  const all = [...graph.synapses, ...(graph.never?.synapses ?? [])].sort((one, other) => one.id - other.id);
-  const actions = [...all.map((synapse) => synapse.action), ...(graph.never?.awaited ?? [])];
-  const byId = new Map(actions.map((action) => [action.id, action]));
-  const synapses = all.map((synapse) => {
+  const byId = new Map(graph.synapses.map(({ action }) => [action.id, action]));
+  const synapses = graph.synapses.map((synapse) => {
     const triggers = synapse.inputs.flatMap((id) => {
       const input = byId.get(id);
       return input === undefined ? [] : [element("trigger", {}, [actionElement(input, [])])];

@@ -1,4 +1,6 @@
 // Helpers for plain objects. An absent member differs from an undefined one, in types (exactOptionalPropertyTypes) and on the wire.
+//
+// On hot paths, write `{ added, ...old }`: V8 gives each result of `{ ...old, added }` a shape of its own, which slows all code that reads it.
 
 /** Makes members that may be undefined optional instead. */
 type Given<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
@@ -21,14 +23,29 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/** The empty list, for paths that are too hot to allocate one. */
+export const NONE: readonly never[] = [];
+
+export function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
+
 /** `Map.groupBy`, which ES2023 lacks. */
 export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
+  for (const item of items) append(groups, keyOf(item), item);
   return groups;
+}
+
+/** For hot paths: the arrays' own `flatMap` and `flat` are about ten times slower. */
+export function flatMap<Item, Part>(items: readonly Item[], partsOf: (item: Item) => readonly Part[]): Part[] {
+  const parts: Part[] = [];
+  for (const item of items) for (const part of partsOf(item)) parts.push(part);
+  return parts;
+}
+
+export function flat<Item>(lists: readonly (readonly Item[])[]): Item[] {
+  return flatMap(lists, (list) => list);
 }

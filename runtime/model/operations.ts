@@ -2,16 +2,17 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 
-/** An operation overrides one of the template with the same name and kind of role. */
-function operationSlot(operation: Element): string {
-  const role = operation.attributes["role"];
-  const special = role !== undefined && !["started", "unpromoted", "slave"].includes(role.toLowerCase());
-  return `${operation.attributes["name"]}-${special ? role : ""}`;
+const DEFAULT_ROLES: ReadonlySet<string> = new Set(["started", "unpromoted", "slave"]);
+
+/** The name and the role of an operation. The interval is no part of it, so that a primitive can change that of its template. */
+function purposeOf({ attributes: { name, role = "Started" } }: Element): string {
+  return DEFAULT_ROLES.has(role.toLowerCase()) ? `${name}` : `${name} ${role}`;
 }
 
+/** The operations of a template that those of its primitive do not replace. */
 export function inheritedOperations(own: readonly Element[], template: readonly Element[]): readonly Element[] {
-  const taken = new Set(own.map(operationSlot));
-  return template.filter((operation) => !taken.has(operationSlot(operation)));
+  const replaced = new Set(own.map(purposeOf));
+  return template.filter((operation) => !replaced.has(purposeOf(operation)));
 }
 
 /** Operations that never recur, whatever their interval. */

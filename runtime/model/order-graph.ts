@@ -1,13 +1,15 @@
 // Builds a graph of a configuration's start and stop orderings, for cycle detection.
 //
-// It has only the edges that the scheduler is sure to create when all resources start, or all stop (scheduler/constraints/order.ts). It omits orderings between
-// a start and a stop, sets with require-all=false, and orderings on a member of a bundle or of a unique clone.
+// It has only the edges that the scheduler is sure to create and keep when all resources start, or all stop (scheduler/order/). It omits optional and
+// serializing orderings, which give way in a cycle, orderings between a start and a stop, sets with require-all=false, and orderings on a member of
+// a bundle or of a unique clone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
 import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./cib/resources.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
+import { parseScore } from "./values/score.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
 export interface Vertex {
@@ -28,6 +30,7 @@ export interface Edge {
 interface Span {
   readonly begin: Vertex;
   readonly end: Vertex;
+  readonly isPrimitive: boolean;
   /** The same action of the enclosing group. */
   readonly outer?: Span;
 }
@@ -52,6 +55,11 @@ export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
   if (config.name !== "bundle")
     return config.name === "master" || (config.name === "clone" && isTrue(meta.get("promotable")));
   return config.children.some(({ attributes }) => Number(attributes["promoted-max"] ?? attributes["masters"]) > 0);
+}
+
+function isMandatory({ kind, score }: Element["attributes"]): boolean {
+  if (kind === undefined) return score === undefined || parseScore(score) !== 0;
+  return kind !== "Optional" && kind !== "Serialize";
 }
 
 function isAnonymous({ meta }: ConfiguredResource): boolean {
@@ -92,10 +100,11 @@ class Builder {
   }
 
   addOrder(order: Element): void {
-    const { first = "", then: next = "", kind, symmetrical } = order.attributes;
-    const isSymmetrical = kind !== "Serialize" && (parseBoolean(symmetrical) ?? true);
+    const { first = "", then: next = "", symmetrical } = order.attributes;
+    const isSymmetrical = parseBoolean(symmetrical) ?? true;
+    const isBinding = isMandatory(order.attributes);
     const sets = childrenNamed(order, "resource_set").flatMap((set) => this.#configuration.input.resolve(set) ?? []);
-    if (sets.length === 0) {
+    if (sets.length === 0 && isBinding) {
       const { "first-action": action = "start" } = order.attributes;
       // With a tag or template, both sides are read as sets, each with its own default.
       const hasList = this.#lists.has(first) || this.#lists.has(next);
@@ -109,7 +118,7 @@ class Builder {
       const side = this.#side(childrenNamed(set, "resource_ref").map(idOf), set.attributes["action"] ?? "start");
       const needsAll = parseBoolean(set.attributes["require-all"]) ?? true;
       this.#addSequence(order, set, side);
-      if (previous !== undefined) {
+      if (previous !== undefined && isBinding) {
         if (previous.needsAll || isStop(previous.side.action)) this.#join(order, previous.side, side);
         if (isSymmetrical && (needsAll || !isStop(side.action)))
           this.#join(order, inverted(side), inverted(previous.side));
@@ -119,9 +128,8 @@ class Builder {
   }
 
   #addSequence(order: Element, { attributes }: Element, { ids, action }: Side): void {
-    const isSerial = (attributes["kind"] ?? order.attributes["kind"]) === "Serialize";
-    if (!isSerial && !isTrue(attributes["sequential"] ?? "true")) return;
-    const isSymmetrical = !isSerial && isTrue(attributes["symmetrical"] ?? order.attributes["symmetrical"] ?? "true");
+    if (!isMandatory({ ...order.attributes, ...attributes }) || !isTrue(attributes["sequential"] ?? "true")) return;
+    const isSymmetrical = isTrue(attributes["symmetrical"] ?? order.attributes["symmetrical"] ?? "true");
     for (let at = 1; at < ids.length; at += 1) {
       const one = { ids: ids.slice(at - 1, at), action };
       const other = { ids: ids.slice(at, at + 1), action };
@@ -138,8 +146,10 @@ class Builder {
   #join(order: Element, first: Side, next: Side): void {
     if (isStop(first.action) !== isStop(next.action)) return;
     const before = new Set(this.#spansOf(first));
-    // Ordering a group before its own member is redundant.
-    const after = this.#spansOf(next).filter((span) => span.outer === undefined || !before.has(span.outer));
+    // Ordering a group before its own member, or a primitive before itself, has no effect.
+    const isRedundant = (span: Span) =>
+      (span.isPrimitive && before.has(span)) || (span.outer !== undefined && before.has(span.outer));
+    const after = this.#spansOf(next).filter((span) => !isRedundant(span));
     const junction: Vertex = { name: undefined, isStop: isStop(first.action), edges: [] };
     for (const { end } of before) this.#link(end, junction, order);
     for (const { begin } of after) this.#link(junction, begin, order);
@@ -189,6 +199,7 @@ class Builder {
     const begin: Vertex = { name, isStop: isStop(action), edges: [] };
     const span = {
       begin,
+      isPrimitive: resource.name === "primitive",
       end: resource.name === "group" ? { ...begin, name: undefined, edges: [] } : begin,
       ...(outer && { outer }),
     };

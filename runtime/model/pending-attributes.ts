@@ -7,7 +7,7 @@ import { type Configuration, cachedPerConfiguration, configurationAt } from "./c
 import type { Moment } from "./cib/moment.ts";
 import { nodeAttributes } from "./cib/node-attributes.ts";
 import { baseId, isResource, primitivesOf, readParameters, readResource } from "./cib/resources.ts";
-import { historiesOf } from "./status/history.ts";
+import { historiesOf } from "./history/entries.ts";
 import { parseIntervalMs } from "./values/duration.ts";
 
 /** The default of the bundled ping agent and of Pacemaker's. */

@@ -29,7 +29,7 @@ export interface GraphAction {
   readonly operation: string;
   /** RESOURCE_OPERATION_INTERVALMS, or operation-node-... for cluster actions. */
   readonly operationKey: string;
-  /** Key of the operation in the history, where it differs from operationKey (an anonymous clone's). */
+  /** The key with the instance's number, where operationKey lacks it (an anonymous clone's). */
   readonly internalOperationKey?: string | undefined;
   /** The node's uname and uuid. */
   readonly node?: string | undefined;
@@ -37,7 +37,7 @@ export interface GraphAction {
   /** The node whose executor runs it, for remote nodes. */
   readonly routerNode?: string | undefined;
   readonly primitive?: GraphPrimitive | undefined;
-  /** Instance parameters and CRM_meta_NAME attributes, sorted by name. The node is left out so that actions can share the object (see `attributesOnNode`). */
+  /** Instance parameters and CRM_meta_NAME attributes. The node is left out so that actions can share the object (see `attributesOnNode`). */
   readonly attributes: Readonly<Record<string, string>>;
   /** Ids of the nodes that this action takes down (fencing). */
   readonly downed?: readonly string[] | undefined;
@@ -74,8 +74,6 @@ export interface TransitionGraph {
   /** Other attributes of <transition_graph>, such as failed-stop-offset. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly synapses: readonly Synapse[];
-  /** Blocked actions, which are not executed although Pacemaker's XML lists them. `awaited` are their unrunnable inputs. */
-  readonly never?: { readonly synapses: readonly Synapse[]; readonly awaited: readonly GraphAction[] };
   /** When to plan again without any event, for a rule or a failure-timeout. */
   readonly recheckAtEpochSeconds?: number;
 }

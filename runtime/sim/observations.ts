@@ -5,7 +5,7 @@ import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { AgentCall, AgentOutcome, AlertCall, AlertOutcome, DeviceCall } from "../services/calls.ts";
-import type { Message } from "../services/messages.ts";
+import type { ClusterEvent, Message } from "../services/messages.ts";
 
 /** A `failed` resource may still be running. */
 export type ResourceState = "stopped" | "running" | "promoted" | "failed";
@@ -45,6 +45,7 @@ export type Observation =
   | { readonly seen: "power"; readonly node: NodeFacts; readonly power: "on" | "off"; readonly why: string }
   | (Actor & { readonly seen: "view"; readonly view: View })
   | (Actor & { readonly seen: "standing"; readonly standing: QuorumState })
+  | (Actor & { readonly seen: "event"; readonly event: ClusterEvent })
   | (Actor & { readonly seen: "cib"; readonly cib: Element })
   /** A CIB in an established primary view; elsewhere it may never become valid. */
   | (Actor & { readonly seen: "committed"; readonly cib: Element })

@@ -285,6 +285,7 @@ export class Process implements ProcessFacts {
         return;
       case "event":
         environment.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
+        environment.observe({ seen: "event", ...by, event: effect.event });
         return;
       case "plan":
         this.#plan(effect);

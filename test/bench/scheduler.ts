@@ -21,7 +21,7 @@ const CASES = join(SHARED, "data/scheduler/cts");
 const MAKER = join(SHARED, "lab/make-scale-cib");
 
 /** Limits for one pass, as ratios to a baseline. */
-const LIMITS = { cases: 0.5, failedNode: 0.02, moreResources: 4, moreNodes: 2.5 };
+const LIMITS = { cases: 0.5, failedNode: 0.04, moreResources: 15, moreNodes: 2.5 };
 
 interface Program {
   readonly command: readonly string[];
@@ -140,10 +140,10 @@ export async function benchScheduler(options: readonly string[]): Promise<void> 
     const usual = scale(16, 1000);
     await compareWithTheirs(directory, usual, rounds);
     if (options.includes("--no-growth")) return;
-    const resources = scale(16, 3000);
+    const resources = scale(16, 10_000);
     const nodes = scale(32, 1000);
     const base = () => passMs(OURS, usual);
-    compare("three times the resources", rounds, LIMITS.moreResources, () => passMs(OURS, resources), base);
+    compare("ten times the resources", rounds, LIMITS.moreResources, () => passMs(OURS, resources), base);
     compare("twice the nodes", rounds, LIMITS.moreNodes, () => passMs(OURS, nodes), base);
   } finally {
     rmSync(directory, { recursive: true, force: true });

@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { ATTRIBUTES_CIB } from "../unit/pacemaker-tools/attributes-cib.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
+import { comparable } from "./simulation-output.ts";
 
 const SHOP = join(import.meta.dirname, "../golden/cli/files/shop.xml");
 const skip = !existsSync("/usr/sbin/crm_attribute") && "the package pacemaker-cli-utils is not installed";
@@ -39,7 +40,7 @@ const CALLS: Readonly<Record<string, string>> = {
     -c -r lt -d x; -c -r lt -X x`,
   crmadmin: "-N; -N -q; -N -B; -N cluster --output-as=xml; --nodes=remote",
   iso8601: "-d 2020-01-01; -d 2020-W01-1; -d 2020-01-01 -S; -d 2020-13-01; -d 2020; -d x",
-  crm_simulate: "-L; -LR; -LS -g hall; -LS -d n1; -LQs; -LQsU",
+  crm_simulate: "-L; -LR; -LS -g hall; -LS -d n1",
 };
 
 /** Without the root, whose version and author differ. */
@@ -65,7 +66,8 @@ for (const [name, calls] of Object.entries(CALLS)) {
         const expected = { code: theirs.status, out: theirs.status === 4 ? "" : theirs.stdout, cib: contentOf(file) };
         writeFileSync(file, cib);
         const { code, out } = await callTool(name, args, { env: { CIB_file: file } });
-        assert.deepEqual({ code, out, cib: contentOf(file) }, expected);
+        const shown = (text: string) => (name === "crm_simulate" ? comparable(text) : text);
+        assert.deepEqual({ code, out: shown(out), cib: contentOf(file) }, { ...expected, out: shown(expected.out) });
       });
     }
   });

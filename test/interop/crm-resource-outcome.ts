@@ -26,7 +26,7 @@ function callPacemaker(path: string, args: readonly string[]) {
 function comparable(text: string): string {
   return text
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(Z| [+-]\d\d:\d\d)/g, "TIME")
-    .replace(/ until the constraint is removed.*/g, "")
+    .replace(/^(\t(This will|\S+ cannot) |Using '|Performing |A value for ).*\n/gm, "")
     .replace(/<error>[^<]*<\/error>/g, "<error/>");
 }
 

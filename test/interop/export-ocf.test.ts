@@ -33,10 +33,7 @@ describe("an exported agent", () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   test("names its licences", () => {
-    assert.match(
-      readFileSync(join(agents, "dummy"), "utf8").slice(0, 1_000),
-      /^\/\/ .*Apache-2\.0.*LGPL-2\.1-or-later/m,
-    );
+    assert.match(readFileSync(join(agents, "dummy"), "utf8").slice(0, 1_000), /^\/\/ .*Apache-2\.0/m);
   });
 
   test("of each kind describes itself", () => {

@@ -64,7 +64,7 @@ test("the package contains the runtime and NOTICE, but no tests or sources", { s
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
   assert.ok(files.length < 1_500, `${files.length} files`);
-  for (const file of ["NOTICE", "LICENSE", "LICENSE.GPL-2.0", "LICENSE.LGPL-2.1"])
+  for (const file of ["NOTICE", "LICENSE"])
     assert.deepEqual(readFileSync(join(here, "node_modules/systole", file)), readFileSync(join(ROOT, file)));
 });
 

@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { systole } from "../unit/cli/fake-node.ts";
+import { comparable } from "./simulation-output.ts";
 
 const CIB = join(import.meta.dirname, "../golden/cli/files/shop.xml");
 const skip =
@@ -28,7 +29,7 @@ for (const options of OPTIONS) {
     const reference = spawnSync("crm_simulate", args, { encoding: "utf8" });
     assert.equal(reference.status, 0, reference.stderr);
     const { code, out } = await systole(["simulate", ...args]);
-    assert.equal(out, reference.stdout);
+    assert.deepEqual(comparable(out), comparable(reference.stdout));
     assert.equal(code, 0);
   });
 }

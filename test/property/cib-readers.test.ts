@@ -13,8 +13,9 @@ import { isTrue } from "../../runtime/model/values/text.ts";
 import { watchdogUse } from "../../runtime/model/watchdog.ts";
 import { md5Hex } from "../../runtime/os/md5.ts";
 import { deviceOn, readDevices, readLevels } from "../../runtime/services/fencer/devices.ts";
-import { unpackCluster } from "../../runtime/services/scheduler/cluster.ts";
-import { parametersOf } from "../../runtime/services/scheduler/state/attributes.ts";
+import type { Definition } from "../../runtime/services/scheduler/define/definitions.ts";
+import { parametersOf } from "../../runtime/services/scheduler/define/parameters.ts";
+import { readCluster } from "../../runtime/services/scheduler/read.ts";
 import { quorumUnder } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
 
@@ -139,14 +140,19 @@ const moments = fc.record({
 const flat = (resources: readonly ResourceStatus[]): ResourceStatus[] =>
   resources.flatMap((one) => [one, ...flat(one.members)]);
 
+function withParts(resource: Definition): Definition[] {
+  if (resource.kind === "group") return [resource, ...resource.members];
+  return resource.kind === "clone" ? [resource, ...withParts(resource.content)] : [resource];
+}
+
 function assertAgreement(cib: Element, moment: Moment): void {
   const { nowEpochSeconds, zoneMinutes } = moment;
-  const scheduler = unpackCluster(cib, { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes, md5Hex });
-  const { fencingEnabled, maintenance, clusterName, watchdogTimeoutMs } = scheduler.properties;
+  const scheduler = readCluster(cib, { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes, md5Hex });
+  const { fencingEnabled, maintenance, clusterName, watchdogTimeoutMs } = scheduler.definitions.properties;
   const status = clusterStatus(cib, undefined, { epochMs: nowEpochSeconds * 1000, zoneMinutes });
   assert.deepEqual(
     propertiesOf(cib, moment),
-    scheduler.properties,
+    scheduler.definitions.properties,
     "the properties of the controller and the services",
   );
   assert.deepEqual(
@@ -162,7 +168,7 @@ function assertAgreement(cib: Element, moment: Moment): void {
   }
   const devices = readDevices(cib, moment);
   for (const shown of flat(status.resources)) {
-    const [resource] = scheduler.resourcesById.get(shown.id) ?? [];
+    const resource = scheduler.definitions.resources.flatMap(withParts).find(({ id }) => id === shown.id);
     assert.ok(resource, shown.id);
     const isDisabled = resource.meta.get("target-role") === "Stopped";
     assert.deepEqual(
@@ -171,9 +177,14 @@ function assertAgreement(cib: Element, moment: Moment): void {
       shown.id,
     );
     const device = devices.find(({ id }) => id === shown.id);
-    assert.equal(device !== undefined, resource.fenceDevice && !isDisabled, `whether ${shown.id} is used`);
+    assert.equal(
+      device !== undefined,
+      resource.kind === "primitive" && resource.isFenceDevice && !isDisabled,
+      `whether ${shown.id} is used`,
+    );
+    if (resource.kind !== "primitive") continue;
     for (const node of scheduler.nodes) {
-      const monitored: Record<string, string> = Object.fromEntries(parametersOf(scheduler, resource, node));
+      const monitored: Record<string, string> = Object.fromEntries(parametersOf(scheduler.definitions, resource, node));
       if (device !== undefined)
         assert.deepEqual(deviceOn(device, node.name).parameters, monitored, `${shown.id} on ${node.name}`);
     }

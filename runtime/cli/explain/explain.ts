@@ -13,7 +13,7 @@ import type { ClusterStatus } from "../../model/status/schema.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { executionDate } from "../../services/scheduler/cluster.ts";
+import { executionDate } from "../../services/scheduler/define/define.ts";
 import type { ReportLine } from "../../services/scheduler/explain/format-report.ts";
 import type { NodeView } from "../../services/scheduler/explain/node-view.ts";
 import type { Effect } from "../../services/scheduler/explain/remedies/effects.ts";

@@ -12,7 +12,7 @@ import { releaseVersion } from "../../os/version.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
-const LEGAL_FILES = ["LICENSE", "LICENSE.GPL-2.0", "LICENSE.LGPL-2.1", "NOTICE"];
+const LEGAL_FILES = ["LICENSE", "NOTICE"];
 /** Source maps, code caches (each is for one Node.js), man pages, the build stamp and the internal documentation. */
 const LEFT_OUT = /\.map$|^dist\/(man\/|[^/]+\.cache$|\.built$)|^docs\/internals\//;
 /** Members of package.json that only concern building and packing. */

@@ -154,6 +154,6 @@ function runCase(input: string, output: string, date: string | undefined): void 
 }
 
 /** The scores as `--quiet --show-scores --simulate` prints them, with a trailing empty line. */
-export function scoresText(lines: readonly AssignmentLine[]): string {
+function scoresText(lines: readonly AssignmentLine[]): string {
   return `${lines.map((line) => `${assignmentText(line)}\n`).join("")}\n`;
 }

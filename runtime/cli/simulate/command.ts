@@ -94,7 +94,7 @@ function addFileOptions(command: Command): void {
     .option("-O, --save-output <file>", "write the CIB after the plan was run")
     .option("-G, --save-graph <file>", "write the transition graph")
     .option("-D, --save-dotfile <file>", "write the graph as a drawing for Graphviz")
-    .option("-a, --all-actions", "draw also what need not be done");
+    .option("-a, --all-actions", "draw also the steps that are blocked");
   command.optionsGroup("Help:");
 }
 
@@ -128,8 +128,20 @@ const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
  * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
  */
 const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scavenge"];
-// Later releases lack this flag, and print an error for it.
-if (process.versions.node.startsWith("20.")) SINGLE_CIB_FLAGS.push("--interrupt-budget=10000");
+
+/**
+ * More of them for Node.js 20. Later releases have other compilers, and print an error for a flag that they lack.
+ *
+ * - The lower budget.
+ * - No pretenuring: all of a plan dies with it, and each change of V8's guess discards the optimised code that allocates there.
+ * - No inlined array methods: an inlined `map` returns another kind of array than the built-in one, which deoptimises all that reads it.
+ */
+const NODE_20_FLAGS = [
+  "--interrupt-budget=10000",
+  "--no-allocation-site-pretenuring",
+  "--no-turbo-inline-array-builtins",
+];
+if (process.versions.node.startsWith("20.")) SINGLE_CIB_FLAGS.push(...NODE_20_FLAGS);
 
 async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<number> {
   const { batch, profile } = options;

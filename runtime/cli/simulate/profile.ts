@@ -11,7 +11,7 @@ import { compareText } from "../../model/values/text.ts";
 import { EXIT, type ExitCode, errorText, refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { executionDate } from "../../services/scheduler/cluster.ts";
+import { executionDate } from "../../services/scheduler/define/define.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
@@ -40,6 +40,12 @@ function profiledFiles(path: string): string[] {
     .map((name) => `${path}/${name}`);
 }
 
+/** The scheduler caches what it derives from a configuration and from a node's state, by the identity of those elements. */
+function unseen(cib: Element): Element {
+  const copy = (part: Element): Element => ({ ...part, children: part.children.map((child) => ({ ...child })) });
+  return { ...cib, children: cib.children.map(copy) };
+}
+
 /** Returns the CPU time of all passes in seconds. */
 function profileCib(cib: Element, options: ProfileOptions): number {
   const before = process.cpuUsage();
@@ -47,7 +53,7 @@ function profileCib(cib: Element, options: ProfileOptions): number {
     const nowEpochSeconds = options.nowEpochSeconds ?? executionDate(cib) ?? options.clockEpochSeconds;
     const { md5Hex, withScores, withUtilization } = options;
     const zone = { timeZoneOffsetMinutes: localZone };
-    options.afterPass(schedule(cib, { nowEpochSeconds, md5Hex, withScores, withUtilization, ...zone }));
+    options.afterPass(schedule(unseen(cib), { nowEpochSeconds, md5Hex, withScores, withUtilization, ...zone }));
   }
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000_000;

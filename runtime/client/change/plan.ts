@@ -27,7 +27,7 @@ export function scheduleNow(cib: Element): Schedule {
 /** The CIB once the cluster has carried out its plan without a failure. */
 export function settledCib(cib: Element): Element {
   const options = { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex };
-  const rules = { knows: () => true, failures: [], startFailureFatal: true, createNodes: false };
+  const rules = { failures: [], startFailureFatal: true };
   return runTransition(cib, scheduleNow(cib).graph, { ...options, ...rules }).cib;
 }
 

@@ -5,7 +5,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { momentAt } from "../../model/cib/moment.ts";
 import { agentOf, baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { historiesOf } from "../../model/status/history.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { refused } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { activeServices, isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";

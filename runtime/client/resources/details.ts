@@ -13,9 +13,9 @@ import { constraintsOn } from "../../model/edits/references.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { readResourcePattern } from "../../model/values/pattern.ts";
-import { onFailOf, operationConfig, operationMeta } from "../../services/scheduler/action/operation-meta.ts";
-import { ruleInput } from "../../services/scheduler/state/attributes.ts";
-import { type Cluster, OnFail } from "../../services/scheduler/state/state.ts";
+import { primitivesWithin } from "../../services/scheduler/define/define.ts";
+import type { Definitions } from "../../services/scheduler/define/definitions.ts";
+import { operationOf } from "../../services/scheduler/define/operations.ts";
 
 type Values = Readonly<Record<string, string>>;
 
@@ -57,7 +57,7 @@ export interface ResourceDetails extends ResourceConfiguration {
 /** Three views of the same CIB. */
 export interface Readings {
   readonly cib: Element;
-  readonly cluster: Cluster;
+  readonly definitions: Definitions;
   readonly status: ClusterStatus;
 }
 
@@ -101,8 +101,8 @@ function constraintsOf(cib: Element, ids: readonly string[], outermost: string):
 
 function configurationOf(resource: ConfiguredResource, readings: Readings): ResourceConfiguration {
   const { id, config, meta, children } = resource;
-  const { cluster, status } = readings;
-  const input = ruleInput(cluster);
+  const { definitions, status } = readings;
+  const input = definitions.ruleInput;
   const state = findStatus(status.resources, id);
   return {
     id,
@@ -113,48 +113,36 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
       [...meta].filter(([name]) => name !== "description" && !Object.hasOwn(config.attributes, name)),
     ),
     utilization: Object.fromEntries(valuesOf(config, "utilization", input)),
-    operations: config.name === "primitive" ? operationsOf(cluster, id) : [],
+    operations: config.name === "primitive" ? operationsOf(definitions, id) : [],
     members: children.map((member) => configurationOf(member, readings)),
   };
 }
 
-const ON_FAIL: Readonly<Record<OnFail, string>> = {
-  [OnFail.Ignore]: "ignore",
-  [OnFail.Demote]: "demote",
-  [OnFail.Restart]: "restart",
-  [OnFail.ResetRemote]: "reset-remote",
-  [OnFail.RestartContainer]: "restart-container",
-  [OnFail.Ban]: "migrate",
-  [OnFail.Block]: "block",
-  [OnFail.Stop]: "stop",
-  [OnFail.Standby]: "standby",
-  [OnFail.Fence]: "fence",
-};
+const SHOWN_SEPARATELY = ["name", "interval", "timeout", "role", "on-fail"];
 
 /** Of a primitive. `implicit`: the operations that are called whether they are configured or not. */
-export function operationsOf(cluster: Cluster, id: string, implicit = ["start", "stop"]): OperationDetails[] {
-  const resource = cluster.resourcesById.get(id)?.[0] ?? cluster.resourcesById.get(`${id}:0`)?.[0];
-  if (resource === undefined) return [];
-  const configured = resource.operations.filter(({ name = "" }) => !implicit.includes(name));
-  const all = [...implicit.map((name) => ({ name, intervalMs: 0 })), ...configured];
-  return all.map(({ name = "", intervalMs }) => {
-    const config = operationConfig(resource, name, intervalMs);
-    const effective = Object.fromEntries(operationMeta(cluster, resource, undefined, name, intervalMs, config));
-    const { name: _name, interval: _interval, timeout, role, "on-fail": onFail, ...options } = effective;
-    const { resourceClass, provider, type } = resource;
-    const input = ruleInput(cluster, { resourceClass, provider, type, operation: name, intervalMs });
-    const written = config?.element;
+export function operationsOf(definitions: Definitions, id: string, implicit = ["start", "stop"]): OperationDetails[] {
+  const primitive = definitions.resources.flatMap(primitivesWithin).find((candidate) => candidate.id === id);
+  if (primitive === undefined) return [];
+
+  const defaults = childNamed(definitions.configuration, "op_defaults");
+  const { class: resourceClass, provider, type } = primitive.agent;
+  const configured = primitive.operations.filter(({ name }) => !implicit.includes(name));
+  return [...implicit.map((name) => ({ name, intervalMs: 0 })), ...configured].map(({ name, intervalMs }) => {
+    const { meta, timeoutMs, onFail, element: written } = operationOf(definitions, primitive, name, intervalMs);
+    const options = Object.fromEntries([...meta].filter(([option]) => !SHOWN_SEPARATELY.includes(option)));
+    const input = { ...definitions.ruleInput, resourceClass, provider, type, operation: { name, intervalMs } };
     const isSet =
       written?.attributes["timeout"] !== undefined || valuesOf(written, "meta_attributes", input).has("timeout");
     const isAdvised = written?.attributes["timeout"] !== undefined && adviceOf(written) !== undefined;
-    const hasDefault = valuesOf(cluster.operationDefaults, "meta_attributes", input).has("timeout");
+    const hasDefault = valuesOf(defaults, "meta_attributes", input).has("timeout");
     return {
       name,
       intervalMs,
-      ...given({ role }),
-      timeoutMs: Number(timeout),
+      ...given({ role: meta.get("role") }),
+      timeoutMs,
       timeoutFrom: isAdvised ? "agent" : isSet ? "operation" : hasDefault ? "default" : "built-in",
-      onFail: ON_FAIL[onFailOf(cluster, resource, name, intervalMs, onFail)],
+      onFail,
       options: { ...options, ...Object.fromEntries(valuesOf(written, "instance_attributes", input)) },
     };
   });

@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { historiesOf } from "../../model/status/history.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { OperationDetails } from "./details.ts";
 

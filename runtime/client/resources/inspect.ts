@@ -68,7 +68,7 @@ export async function inspectResource(connection: Connection, id: string): Promi
   };
 }
 
-export function placementOf({ cib, status }: Omit<Readings, "cluster">, id: string): Placement {
+export function placementOf({ cib, status }: Omit<Readings, "definitions">, id: string): Placement {
   try {
     const report = reportOn(cib, Math.floor(status.epochMs / 1_000), { resource: id, brief: true });
     const all = explanationLines(report, status)
@@ -158,7 +158,7 @@ async function declaredParameters(connection: Connection, name: string) {
 async function timedOperations(
   connection: Connection,
   primitives: readonly ConfiguredResource[],
-  { cib, cluster, status }: Readings,
+  { cib, definitions, status }: Readings,
 ): Promise<TimedOperation[]> {
   const ids = primitives.map(({ id }) => id);
   const query = { sinceEpochMs: 0, untilEpochMs: status.epochMs, resources: ids, limit: MAX_EVENTS };
@@ -172,7 +172,7 @@ async function timedOperations(
   const runs = recordedRuns(cib, events, new Set(ids));
   return primitives.flatMap((primitive) => {
     const implicit = ["start", "stop", ...(isInPromotable(primitive) ? ["promote", "demote"] : [])];
-    return operationsOf(cluster, primitive.id, implicit).map((one) => timedOperation(primitive.id, one, runs));
+    return operationsOf(definitions, primitive.id, implicit).map((one) => timedOperation(primitive.id, one, runs));
   });
 }
 

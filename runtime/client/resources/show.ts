@@ -11,7 +11,7 @@ import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { unpackCluster } from "../../services/scheduler/cluster.ts";
+import { define } from "../../services/scheduler/define/define.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";
@@ -47,13 +47,13 @@ export async function redactedReadings(
   const secrets = redactor.secrets.filter(isDistinctive);
   const status = withRedactedTexts(statusOfReport(report), (text) => redact(text, secrets));
   const { nowEpochSeconds, zoneMinutes } = momentNow();
-  const cluster = unpackCluster(cib, {
+  const definitions = define(cib, {
     nowEpochSeconds,
     timeZoneOffsetMinutes: zoneMinutes,
     md5Hex,
     secretsRemoved: true,
   });
-  return { cib, cluster, status };
+  return { cib, definitions, status };
 }
 
 /** @throws SystoleError `not-found` */

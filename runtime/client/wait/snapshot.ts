@@ -12,8 +12,8 @@ import {
   readResource,
 } from "../../model/cib/resources.ts";
 import { findResource } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { cycleWarnings } from "../../model/order-cycles.ts";
-import { historiesOf } from "../../model/status/history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
@@ -21,7 +21,6 @@ import { localZone } from "../../os/time-zone.ts";
 import { byPrimitive, type PrimitivePlan } from "../../services/scheduler/explain/remedies/goal.ts";
 import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
-import { stripInstance } from "../../services/scheduler/state/tree.ts";
 
 /** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
@@ -110,7 +109,7 @@ export class Snapshot {
   /** Why the scheduler places its instances as it does. Costs a second plan. */
   explained(primitive: string): readonly InstanceExplanation[] {
     this.#explained ??= this.#schedule(true).explanation?.instances ?? [];
-    return this.#explained.filter(({ resource }) => stripInstance(resource) === primitive);
+    return this.#explained.filter(({ resource }) => baseId(resource) === primitive);
   }
 
   /** A caller who may change the CIB sees its secrets, so a restart for a new password is planned, too. */

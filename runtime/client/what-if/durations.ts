@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { historiesOf } from "../../model/status/history.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";

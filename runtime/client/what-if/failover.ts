@@ -106,7 +106,7 @@ function cibAfterActions(
 ): Element {
   const actions = new Set(done.map(({ action }) => action));
   const synapses = graph.synapses.filter(({ action }) => actions.has(action));
-  const rules = { knows: () => true, failures: [], startFailureFatal: true, createNodes: false };
+  const rules = { failures: [], startFailureFatal: true };
   return runTransition(cib, { ...graph, synapses }, { ...options, ...rules }).cib;
 }
 

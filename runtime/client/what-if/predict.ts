@@ -8,9 +8,9 @@ import { BLOT } from "../../model/secrets.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { unpackCluster } from "../../services/scheduler/cluster.ts";
-import { exportSchedule, planCluster } from "../../services/scheduler/plan.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
+import { scheduleCluster } from "../../services/scheduler/schedule.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
 import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
@@ -53,13 +53,12 @@ export function* predict(snapshot: Snapshot, only?: NamedNode): Steps<WhatIfRepo
   const { report } = snapshot;
   const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
   const members = membersOf(report);
-  const cluster = unpackCluster(report.cib, scheduleOptions(input));
+  const cluster = readCluster(report.cib, scheduleOptions(input));
   const services = readServices(cluster);
   const hasFailed = (name: string): boolean =>
     report.fencingHistory.findLast(({ target, state }) => target === name && state !== "pending")?.state === "failed";
-  const unfenced = cluster.nodes.filter(({ name, unclean }) => unclean && hasFailed(name)).map(({ name }) => name);
-  planCluster(cluster);
-  const { graph } = exportSchedule(cluster);
+  const unfenced = [...cluster.distrusted.keys()].map(({ name }) => name).filter(hasFailed);
+  const { graph } = scheduleCluster(cluster);
   yield;
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
@@ -202,7 +201,7 @@ function notesOf({ report, board }: Baseline, cluster: Cluster, isBusy: boolean)
   const notes: Finding[] = [];
   if (isBusy)
     notes.push({ code: "busy", text: "The cluster is starting, stopping or fencing. Ask again when it is done." });
-  if (board === undefined && cluster.properties.fencingEnabled && cluster.haveFencing)
+  if (board === undefined && cluster.canFence)
     notes.push({
       code: "devices-unread",
       text: "The fence devices were not read, so only their configuration counts.",

@@ -1,10 +1,9 @@
 // Reads where each service runs from the scheduler's state. A service is a primitive, with all its instances if it is an anonymous clone.
 
 import { baseId } from "../../model/cib/resources.ts";
-import { sameText } from "../../model/values/text.ts";
-import { parametersOf } from "../../services/scheduler/state/attributes.ts";
-import { type Cluster, type Resource, Role } from "../../services/scheduler/state/state.ts";
-import { topResource } from "../../services/scheduler/state/tree.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import { parametersOf } from "../../services/scheduler/define/parameters.ts";
+import type { Instance } from "../../services/scheduler/observe/state.ts";
 
 export interface Service {
   readonly id: string;
@@ -18,37 +17,39 @@ export interface Service {
 
 export type Services = ReadonlyMap<string, Service>;
 
-/** Call before planning, which changes the roles. Fence devices are no services: they are used wherever they run. */
-export function readServices(cluster: Cluster): Services {
+/** Fence devices are no services: they are used wherever they run. */
+export function readServices({ definitions, instances, distrusted }: Cluster): Services {
   const services = new Map<string, Service>();
-  const visit = (resource: Resource): void => {
-    for (const child of resource.children) visit(child);
-    if (resource.children.length > 0 || resource.fenceDevice || resource.removed) return;
-    const id = resource.unique ? resource.id : baseId(resource.id);
+  for (const instance of instances) {
+    const { primitive, active } = instance;
+    if (primitive.isFenceDevice || instance.removed) continue;
+
+    const id = instance.service.pool?.unique === true ? instance.id : primitive.id;
     const service = services.get(id) ?? {
       id,
       running: new Set(),
       promoted: new Set(),
-      wanted: wantedRole(resource),
-      parameters: () => parametersOf(cluster, resource, undefined),
+      wanted: wantedRole(instance),
+      parameters: () => parametersOf(definitions, primitive),
     };
     services.set(id, service);
-    for (const node of resource.failed ? [] : resource.activeNodes) {
+
+    for (const { node, role, failed } of active) {
       // A node that has left its services running is unclean only to the scheduler.
-      if (node.unclean && !node.maintenance) continue;
+      if (distrusted.has(node) && !node.maintenance) continue;
+      if (failed !== undefined && failed.recovery !== "ignore") continue;
       service.running.add(node.name);
-      if (resource.role === Role.Promoted) service.promoted.add(node.name);
+      if (role === "Promoted") service.promoted.add(node.name);
     }
-  };
-  for (const resource of cluster.resources) visit(resource);
+  }
   return services;
 }
 
-function wantedRole(resource: Resource): Service["wanted"] {
-  const target = resource.meta.get("target-role");
-  if (sameText(target, "Stopped")) return "stopped";
-  const isLimited = sameText(target, "Unpromoted") || sameText(target, "Slave");
-  return topResource(resource).promotable && !isLimited ? "promoted" : "running";
+function wantedRole({ service, primitive }: Instance): Service["wanted"] {
+  const { roleLimit } = primitive.settings;
+  if (roleLimit === "Stopped") return "stopped";
+  const isPromotable = service.pool?.promotable === true && primitive.implicit === undefined;
+  return isPromotable && roleLimit === undefined ? "promoted" : "running";
 }
 
 /** The id of the service that an instance belongs to. */

@@ -1,13 +1,11 @@
 // The optional status sections (node attributes, fail counts, failed operations), as data and in crm_simulate's format.
 
-import { childNamed, childrenNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { failureCount } from "../../services/scheduler/action/fail-counts.ts";
-import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
-import { findResource } from "../../services/scheduler/state/tree.ts";
-import { maskedProbe } from "../../services/scheduler/unpack/history-result.ts";
+import { leadingInteger } from "../../model/values/score.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import { attributesOf, attributeText, type ShownAttribute } from "../status/attributes.ts";
+import { shownFailures } from "../status/failures.ts";
+import { failCountsOf, recordedNodes } from "../status/history.ts";
 import { clockText } from "../status/results.ts";
 import { Lines } from "./lines.ts";
 import { exitText, statusText } from "./result-text.ts";
@@ -52,59 +50,39 @@ export interface DetailOptions {
   readonly failCounts: boolean;
 }
 
-/** The cluster must be unpacked, but not yet scheduled. */
 export function detailsOf(cluster: Cluster, options: DetailOptions): Details {
   const failCounts = options.failCounts ? shownFailCounts(cluster) : undefined;
   return {
     ...(options.attributes ? { nodeAttributes: shownAttributes(cluster) } : {}),
     ...given({ failCounts }),
-    ...(options.failCounts ? { failures: shownFailures(cluster) } : {}),
+    ...(options.failCounts ? { failures: failedOperations(cluster) } : {}),
   };
 }
 
 function shownAttributes(cluster: Cluster): OfNode<ShownAttribute>[] {
-  const all = cluster.sortedNodes.map((node) => ({ node: node.name, entries: attributesOf(cluster, node) }));
+  const all = cluster.nodes.map((node) => ({ node: node.name, entries: attributesOf(cluster, node) }));
   return all.filter(({ entries }) => entries.length > 0);
 }
 
+/** The online nodes, in the order of the status section. */
 function shownFailCounts(cluster: Cluster): OfNode<ShownFailCount>[] | undefined {
-  const status = childNamed(cluster.cib, "status");
-  const shown: OfNode<ShownFailCount>[] = [];
-  for (const state of childrenNamed(status, "node_state")) {
-    const node = cluster.nodeById.get(state.attributes["id"] ?? "");
-    if (!node?.online) continue;
-    const history = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
-    const entries: ShownFailCount[] = [];
-    for (const { attributes } of history) {
-      const { id } = attributes;
-      const resource = id === undefined ? undefined : findResource(cluster, id);
-      if (id === undefined || resource === undefined) continue;
-      const { count, lastFailure } = failureCount(cluster, resource, node);
-      if (count <= 0) continue;
-      entries.push({ resource: id, failCount: count, migrationThreshold: resource.banAfterFailures, lastFailure });
-    }
-    shown.push({ node: node.name, entries });
-  }
-  return shown.length === 0 ? undefined : shown;
+  const online = recordedNodes(cluster).filter(({ presence }) => presence === "online");
+  if (online.length === 0) return undefined;
+  return online.map((node) => ({ node: node.name, entries: failCountsOf(cluster, node) }));
 }
 
-function shownFailures(cluster: Cluster): ShownFailure[] {
-  const shown: ShownFailure[] = [];
-  for (const { node, key, operation } of cluster.failed) {
-    if (maskedProbe(operation) || parseOperationKey(key) === undefined) continue;
-    const { attributes } = operation.element;
-    const text = (name: string) => (attributes[name] === "" ? undefined : attributes[name]);
-    const [callId, exitReason] = [text("call-id"), text("exit-reason")];
-    const [queueTimeMs, execTimeMs] = [text("queue-time"), text("exec-time")];
-    shown.push({
-      operationKey: key,
-      node: node.name,
-      result: operation.result ?? 0,
-      status: operation.status ?? 0,
-      ...given({ callId, exitReason, lastChange: operation.changedAt, queueTimeMs, execTimeMs }),
+function failedOperations(cluster: Cluster): ShownFailure[] {
+  return shownFailures(cluster).map(({ key, node, entry: { result, status, element } }) => {
+    const text = (name: string) => element.attributes[name] || undefined;
+    const recorded = given({
+      callId: text("call-id"),
+      exitReason: text("exit-reason"),
+      lastChange: leadingInteger(text("last-rc-change") ?? ""),
+      queueTimeMs: text("queue-time"),
+      execTimeMs: text("exec-time"),
     });
-  }
-  return shown;
+    return { operationKey: key, node: node.name, result, status, ...recorded };
+  });
 }
 
 export function detailLines(details: Details): string[] {

@@ -1,46 +1,31 @@
-// Injects events into a CIB before scheduling: node changes, tickets and operation results. They are applied in crm_simulate's order, not in that of the
-// command line.
+// The events that a simulation pretends before it plans: quorum, the watchdog, nodes, tickets and operation results.
 
-import { type Element, withAttributes } from "../../kernel/cib/element.ts";
-import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
+import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { type OperationKey, parseOperationKey } from "../../model/cib/operation-key.ts";
+import type { Agent, Definition } from "../../services/scheduler/define/definitions.ts";
+import type { Instance, Observation } from "../../services/scheduler/observe/state.ts";
+import { type DraftOptions, StatusDraft } from "./status-draft.ts";
 import {
-  attributeLine,
-  countFailure,
-  editHistory,
-  type HistoryAgent,
-  historyError,
-  historyIdOf,
-  withResult,
-} from "./history-edit.ts";
-import {
-  changed,
+  asSuccessor,
+  editBelow,
   editChild,
-  editNodeState,
-  editStatus,
+  findConfiguredNode,
   findNodeState,
-  NODE_DOWN,
   NODE_UP,
-  nodeIdOf,
+  withMembership,
+  withMerged,
+  withNodeDown,
   withNodeState,
-  withoutHistory,
+  withPair,
+  withTicket,
 } from "./status-edit.ts";
 
-/** An operation and its result, as the command line names it: RESOURCE_OPERATION_INTERVALMS@NODE=RC. */
-export interface OperationSpec {
+/** RESOURCE_OPERATION_INTERVALMS@NODE=RC. */
+export interface OperationSpec extends OperationKey {
+  /** As it was written. */
   readonly text: string;
-  readonly resource: string;
-  readonly operation: string;
-  readonly intervalMs: number;
   readonly node: string;
   readonly result: number;
-}
-
-export function parseOperationSpec(text: string): OperationSpec | undefined {
-  const match = /^([^@]+)@([^=]+)=([+-]?\d{1,9})$/.exec(text);
-  const key = parseOperationKey(match?.[1] ?? "");
-  const node = match?.[2];
-  if (key === undefined || node === undefined) return undefined;
-  return { text, ...key, node, result: Number(match?.[3]) };
 }
 
 export interface Injections {
@@ -56,153 +41,141 @@ export interface Injections {
   readonly operations: readonly OperationSpec[];
 }
 
-/** Quorum alone does not count: crm_simulate sets it only together with another injection. */
-export function hasInjections(injections: Injections): boolean {
-  const { quorum: _, watchdog, ...lists } = injections;
-  return watchdog !== undefined || Object.values(lists).some((list) => list.length > 0);
-}
-
-export interface InjectContext {
-  readonly nowEpochSeconds: number;
-  readonly md5Hex: (text: string) => string;
-  /** The agent of a resource or instance; undefined for an unknown id. */
-  readonly agentOf: (resource: string) => HistoryAgent | undefined;
-  readonly startFailureFatal: boolean;
-}
-
-/** The modified CIB, and the lines that describe the changes. */
 export interface Injected {
   readonly cib: Element;
+  /** What was done. */
   readonly lines: readonly string[];
-  /** Injections that were skipped, with the reason. */
+  /** What was left out, and why. */
   readonly remarks: readonly string[];
 }
 
-/** The injections' nodes that the CIB lacks. None if a node is brought up, since missing nodes are then created. */
-export function unknownNodes(cib: Element, injections: Injections): string[] {
-  if (injections.nodesUp.length > 0) return [];
-  const named = [
-    ...injections.nodesDown,
-    ...injections.nodesFailed,
-    ...injections.operations.map((operation) => operation.node),
-  ];
-  const known = (name: string) => findNodeState(cib, name) !== undefined || nodeIdOf(cib, name) !== undefined;
-  return [...new Set(named.filter((name) => !known(name)))];
+interface EventKind {
+  readonly subjects: (injections: Injections) => readonly string[];
+  readonly line: (subject: string) => string;
+  readonly apply: (cib: Element, subject: string) => Element;
 }
 
-/** The nodes must be known (`unknownNodes`). */
-export function inject(cib: Element, injections: Injections, context: InjectContext): Injected {
-  const lines: string[] = [];
+/** In the order in which they are applied, whatever that of the options. */
+const EVENT_KINDS: readonly EventKind[] = [
+  {
+    subjects: ({ quorum }) => (quorum === undefined ? [] : [quorum]),
+    line: (value) => `Setting quorum: ${value}`,
+    apply: (cib, value) => withAttributes(cib, { "have-quorum": value }),
+  },
+  {
+    subjects: ({ watchdog }) => (watchdog === undefined ? [] : [watchdog]),
+    line: (value) => `Setting watchdog: ${value}`,
+    apply: (cib, value) => withProperty(cib, "have-watchdog", value),
+  },
+  {
+    subjects: ({ nodesUp }) => nodesUp,
+    line: (node) => `Bringing node ${node} online`,
+    apply: (cib, node) => withMembership(withNode(cib, node), node, NODE_UP),
+  },
+  {
+    subjects: ({ nodesDown }) => nodesDown,
+    line: (node) => `Taking node ${node} offline`,
+    apply: (cib, node) => withNodeDown(withNode(cib, node), node),
+  },
+  {
+    subjects: ({ nodesFailed }) => nodesFailed,
+    line: (node) => `Failing node ${node}`,
+    apply: (cib, node) => withMembership(withNode(cib, node), node, { ...NODE_UP, in_ccm: "false" }),
+  },
+  {
+    subjects: ({ ticketsGranted }) => ticketsGranted,
+    line: (ticket) => `Granting ticket ${ticket}`,
+    apply: (cib, ticket) => withTicket(cib, ticket, { granted: "true" }),
+  },
+  {
+    subjects: ({ ticketsRevoked }) => ticketsRevoked,
+    line: (ticket) => `Revoking ticket ${ticket}`,
+    apply: (cib, ticket) => withTicket(cib, ticket, { granted: "false" }),
+  },
+  {
+    subjects: ({ ticketsStandby }) => ticketsStandby,
+    line: (ticket) => `Making ticket ${ticket} standby`,
+    apply: (cib, ticket) => withTicket(cib, ticket, { standby: "true" }),
+  },
+  {
+    subjects: ({ ticketsActivated }) => ticketsActivated,
+    line: (ticket) => `Activating ticket ${ticket}`,
+    apply: (cib, ticket) => withTicket(cib, ticket, { standby: "false" }),
+  },
+];
+
+/** Undefined if malformed. */
+export function parseOperationSpec(text: string): OperationSpec | undefined {
+  const [, key = "", node = "", result] = /^([^@]+)@([^=]+)=(-?\d{1,9})$/.exec(text) ?? [];
+  const operation = parseOperationKey(key);
+  return operation && { ...operation, text, node, result: Number(result) };
+}
+
+/** As in crm_simulate, quorum alone does not count. */
+export function hasInjections(injections: Injections): boolean {
+  const { quorum: _, ...others } = injections;
+  return others.operations.length > 0 || EVENT_KINDS.some(({ subjects }) => subjects(others).length > 0);
+}
+
+/** The nodes that events name and the CIB lacks. Together with --node-up, they are added. */
+export function unknownNodes(cib: Element, { nodesUp, nodesDown, nodesFailed, operations }: Injections): string[] {
+  if (nodesUp.length > 0) return [];
+  return [...nodesDown, ...nodesFailed, ...operations.map(({ node }) => node)].filter((node) => !hasNode(cib, node));
+}
+
+export function inject(cluster: Observation, cib: Element, injections: Injections, options: DraftOptions): Injected {
+  const events = EVENT_KINDS.flatMap((kind) => kind.subjects(injections).map((subject) => ({ ...kind, subject })));
+  const lines = events.map(({ line, subject }) => line(subject));
+  const changed = events.reduce((edited, { apply, subject }) => apply(edited, subject), cib);
+
   const remarks: string[] = [];
-  let current = cib;
-  const { quorum, watchdog } = injections;
-  const createNodes = injections.nodesUp.length > 0;
-  if (quorum !== undefined) {
-    lines.push(`Setting quorum: ${quorum}`);
-    current = changed(current, withAttributes(current, { "have-quorum": quorum }));
-  }
-  if (watchdog !== undefined) {
-    lines.push(`Setting watchdog: ${watchdog}`);
-    current = changed(current, withWatchdog(current, watchdog));
-  }
-  const each = (names: readonly string[], describe: (name: string) => string, change: (name: string) => Element) => {
-    for (const name of names) {
-      lines.push(describe(name));
-      current = change(name);
-    }
-  };
-  const setState = (name: string, attributes: Readonly<Record<string, string>>) => {
-    const present = withNodeState(current, name, { createNodes }) ?? current;
-    const origin = { "crm-debug-origin": "systole simulate" };
-    return editNodeState(present, name, (state) => withAttributes(state, { ...attributes, ...origin }));
-  };
-  each(
-    injections.nodesUp,
-    (name) => `Bringing node ${name} online`,
-    (name) => setState(name, NODE_UP),
-  );
-  each(
-    injections.nodesDown,
-    (name) => `Taking node ${name} offline`,
-    (name) => withoutHistory(setState(name, NODE_DOWN), name),
-  );
-  each(
-    injections.nodesFailed,
-    (name) => `Failing node ${name}`,
-    (name) => setState(name, { ...NODE_UP, in_ccm: "false" }),
-  );
-  const tickets = (names: readonly string[], describe: (name: string) => string, attribute: string, value: string) =>
-    each(names, describe, (name) => withTicket(current, name, { [attribute]: value }));
-  tickets(injections.ticketsGranted, (name) => `Granting ticket ${name}`, "granted", "true");
-  tickets(injections.ticketsRevoked, (name) => `Revoking ticket ${name}`, "granted", "false");
-  tickets(injections.ticketsStandby, (name) => `Making ticket ${name} standby`, "standby", "true");
-  tickets(injections.ticketsActivated, (name) => `Activating ticket ${name}`, "standby", "false");
-  for (const spec of injections.operations) {
+  const { operations } = injections;
+  const status = new StatusDraft(operations.map(({ node }) => node).reduce(withNode, changed), options);
+  for (const spec of operations) {
     lines.push(`Injecting ${spec.text} into the configuration`);
-    current = withOperation(current, spec, { ...context, createNodes }, { lines, remarks });
+    const agent = agentOf(cluster, spec.resource);
+    if (agent === undefined) {
+      remarks.push(omissionText(cluster, spec));
+      continue;
+    }
+    const ran = { ...spec, target: 0, exitReason: "Simulated action result" };
+    lines.push(...status.countFailure(ran));
+    status.record(ran, agent);
   }
-  return { cib: current, lines, remarks };
+  return { cib: asSuccessor(cib, status.toCib()), lines, remarks };
 }
 
-const BOOTSTRAP = "cib-bootstrap-options";
-const WATCHDOG = "have-watchdog";
+function hasNode(cib: Element, node: string): boolean {
+  return (findNodeState(cib, node) ?? findConfiguredNode(cib, node)) !== undefined;
+}
 
-/** Updates the property in place, or adds it to the bootstrap set. */
-function withWatchdog(cib: Element, value: string): Element {
-  return editChild(cib, "configuration", {}, (configuration) =>
-    editChild(configuration, "crm_config", {}, (section) => {
-      const isWatchdog = (pair: Element) => pair.attributes["name"] === WATCHDOG;
-      const holder = section.children.find((set) => set.children.some(isWatchdog))?.attributes["id"] ?? BOOTSTRAP;
-      return editChild(section, "cluster_property_set", { id: holder }, (set) => {
-        const id = set.children.find(isWatchdog)?.attributes["id"] ?? `${holder}-${WATCHDOG}`;
-        return editChild(set, "nvpair", { id, name: WATCHDOG }, (pair) => withAttributes(pair, { value }));
-      });
-    }),
+/** Adds what is missing of a node: its configuration and its state. */
+function withNode(cib: Element, node: string): Element {
+  if (hasNode(cib, node)) return withNodeState(cib, node);
+  const path = [element("configuration"), element("nodes")];
+  const configured = editBelow(cib, path, (nodes) => withMerged(nodes, element("node", { id: node, uname: node })));
+  return withNodeState(configured, node);
+}
+
+function withProperty(cib: Element, name: string, value: string): Element {
+  const fresh = element("cluster_property_set", { id: "cib-bootstrap-options" });
+  const isBootstrap = ({ attributes }: Element): boolean => attributes["id"] === fresh.attributes["id"];
+  return editBelow(cib, [element("configuration"), element("crm_config")], (section) =>
+    editChild(section, isBootstrap, fresh, (set) => withPair(set, name, value)),
   );
 }
 
-function withTicket(cib: Element, id: string, attributes: Readonly<Record<string, string>>): Element {
-  const edited = editStatus(cib, (status) =>
-    editChild(status, "tickets", {}, (tickets) =>
-      editChild(tickets, "ticket_state", { id }, (ticket) => withAttributes(ticket, attributes)),
-    ),
-  );
-  return changed(cib, edited);
+/** An instance of an anonymous clone may be named without its number. */
+function agentOf({ instances }: Observation, resource: string): Agent | undefined {
+  const isNamed = ({ id, primitive, service }: Instance): boolean =>
+    id === resource || (primitive.id === resource && service.pool?.unique !== true);
+  return instances.find(isNamed)?.primitive.agent;
 }
 
-function withOperation(
-  cib: Element,
-  spec: OperationSpec,
-  context: InjectContext & { readonly createNodes: boolean },
-  output: { readonly lines: string[]; readonly remarks: string[] },
-): Element {
-  const { resource, operation, node } = spec;
-  const agent = context.agentOf(resource);
-  if (agent === undefined) {
-    output.remarks.push(
-      `Invalid resource name: ${resource}`,
-      `The CIB has no resource "${resource}", so "${spec.text}" was left out. Name a resource as the status above does.`,
-    );
-    return cib;
-  }
-  const present = withNodeState(cib, node, context) ?? cib;
-  const found = findNodeState(present, node);
-  if (found === undefined) return cib;
-  const error = historyIdOf(found, [resource]) === undefined ? historyError(resource, found, agent) : undefined;
-  if (error !== undefined) {
-    output.remarks.push(
-      error,
-      `Only what an agent runs has operations, so "${spec.text}" was left out. Name a primitive or an instance of one.`,
-    );
-    return present;
-  }
-  return editNodeState(present, node, (state) => {
-    const fatal = operation === "stop" || (operation === "start" && context.startFailureFatal);
-    const ran = { ...spec, target: 0, exitReason: "Simulated action result", ...context };
-    const counted = countFailure(state, resource, ran, fatal);
-    output.lines.push(...counted.attributes.map((attribute) => attributeLine(state, attribute)));
-    return editHistory(counted.state, [resource], agent, (entry) =>
-      withResult(entry, entry.attributes["id"] ?? resource, ran),
-    );
-  });
+function omissionText({ services }: Observation, { resource, text }: OperationSpec): string {
+  const isNamed = (definition: Definition): boolean =>
+    definition.id === resource || (definition.kind === "clone" && definition.content.id === resource);
+  return services.some(({ definition }) => isNamed(definition))
+    ? `Only what an agent runs has operations, so "${text}" was left out. Name a primitive or an instance of one.`
+    : `The CIB has no resource "${resource}", so "${text}" was left out. Name a resource as the status above does.`;
 }

@@ -3,13 +3,14 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { formatInstant, parseInstant, type ZoneOffset } from "../../model/values/iso8601.ts";
-import { executionDate, unpackCluster } from "../../services/scheduler/cluster.ts";
-import type { RecordedCluster } from "../../services/scheduler/explain/recorder.ts";
-import { exportSchedule, planCluster } from "../../services/scheduler/plan.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import { executionDate } from "../../services/scheduler/define/define.ts";
+import { place } from "../../services/scheduler/place/place.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
-import { findResource } from "../../services/scheduler/state/tree.ts";
-import { countInstances } from "../status/resource-state.ts";
+import { scheduleCluster } from "../../services/scheduler/schedule.ts";
+import { deriveSteps } from "../../services/scheduler/steps/steps.ts";
+import { countInstances } from "../status/resources.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
 import { assignmentHeader, assignmentText } from "./assignment-text.ts";
@@ -19,6 +20,7 @@ import { newestChange } from "./history-edit.ts";
 import { hasInjections, type Injections, inject, type OperationSpec } from "./inject.ts";
 import { type RunResult, runTransition } from "./run-transition.ts";
 import { schemaNotices } from "./schema-notices.ts";
+import type { DraftOptions } from "./status-draft.ts";
 import { statusLines } from "./status-text.ts";
 
 export interface SimulateOptions {
@@ -87,7 +89,7 @@ function dateLine(cib: Element, date: string | undefined): string[] {
 /** The notices before the status: maintenance mode, and disabled or blocked resources. */
 function preamble(cluster: Cluster): string[] {
   const lines: string[] = [];
-  if (cluster.properties.maintenance) {
+  if (cluster.definitions.properties.maintenance) {
     lines.push("", "              *** Resource management is DISABLED ***");
     lines.push("  The cluster will not attempt to start, stop or recover services");
   }
@@ -149,12 +151,6 @@ class Simulator {
     for (const text of texts) this.lines.push({ stream: "err", text });
   }
 
-  /** Inserts an error after the last item, because crm_simulate prints headings lazily. */
-  #printErrorAfterItem(text: string): void {
-    const last = this.lines.findLastIndex((line) => line.stream === "err" || line.text.startsWith("  "));
-    this.lines.splice(last + 1, 0, { stream: "err", text });
-  }
-
   #gap(): void {
     if (this.#printed) this.#print("");
     this.#printed = true;
@@ -169,15 +165,19 @@ class Simulator {
     return (date === undefined ? executionDate(cib) : parseInstant(date, timeZone)) ?? clockEpochSeconds;
   }
 
-  /** The time of simulated events: never before the newest recorded one. */
-  #eventMomentOf(cib: Element): number {
-    return Math.max(this.#momentOf(cib), newestChange(cib));
+  /** Simulated events are never older than the newest recorded one. */
+  #draftOptions({ definitions }: Cluster, cib: Element): DraftOptions {
+    return {
+      nowEpochSeconds: Math.max(this.#momentOf(cib), newestChange(cib)),
+      md5Hex: this.options.md5Hex,
+      startFailureFatal: definitions.properties.startFailureFatal,
+    };
   }
 
-  #read(cib: Element): RecordedCluster {
+  #read(cib: Element): Cluster {
     const { options } = this;
     this.#printUnlessQuiet(...dateLine(cib, options.date));
-    const cluster = unpackCluster(cib, {
+    return readCluster(cib, {
       nowEpochSeconds: this.#momentOf(cib),
       timeZoneOffsetMinutes: options.timeZone ?? 0,
       md5Hex: options.md5Hex,
@@ -185,11 +185,9 @@ class Simulator {
       withScores: options.showScores === true || options.withScores === true,
       withUtilization: options.showUtilization === true,
     });
-    this.#printUnlessQuiet(...cluster.notices);
-    return cluster;
   }
 
-  begin(cib: Element): { cluster: RecordedCluster; details: Details } {
+  begin(cib: Element): { cluster: Cluster; details: Details } {
     if (this.options.text !== undefined) this.#printError(...schemaNotices(cib, this.options.text));
     const cluster = this.#read(cib);
     const details = detailsOf(cluster, this.details);
@@ -201,38 +199,23 @@ class Simulator {
     return { cluster, details };
   }
 
-  inject(
-    cib: Element,
-    cluster: RecordedCluster,
-  ): { cib: Element; cluster: RecordedCluster; modifications: readonly string[] } {
+  inject(cib: Element, cluster: Cluster): { cib: Element; cluster: Cluster; modifications: readonly string[] } {
     if (!hasInjections(this.injections)) return { cib, cluster, modifications: [] };
-    const injected = inject(cib, this.injections, {
-      nowEpochSeconds: this.#eventMomentOf(cib),
-      md5Hex: this.options.md5Hex,
-      startFailureFatal: cluster.properties.startFailureFatal,
-      agentOf: (id) => {
-        const attributes = findResource(cluster, id)?.config.attributes;
-        if (attributes === undefined) return undefined;
-        return { class: attributes["class"], provider: attributes["provider"], type: attributes["type"] };
-      },
-    });
+    const injected = inject(cluster, cib, this.injections, this.#draftOptions(cluster, cib));
     this.#gap();
     this.#printUnlessQuiet("Performing Requested Modifications:", ...injected.lines.map((line) => `  * ${line}`));
     this.#printError(...injected.remarks);
     return { cib: injected.cib, cluster: this.#read(injected.cib), modifications: injected.lines };
   }
 
-  plan(cluster: RecordedCluster): Schedule {
+  plan(cluster: Cluster): Schedule {
     const { showScores = false, showUtilization = false, quiet = false } = this.options;
-    const known = cluster.notices.length;
-    planCluster(cluster);
-    const schedule = exportSchedule(cluster);
+    const schedule = scheduleCluster(cluster);
     if (showScores || showUtilization) {
       this.#gap();
       // With `quiet`, scores are printed without heading and bullets.
       const bare = quiet && showScores;
       if (!bare) this.#print(`${assignmentHeader(showScores, showUtilization)}:`);
-      this.#printUnlessQuiet(...cluster.notices.slice(known));
       for (const line of schedule.assignment) this.#print(`${bare ? "" : "  * "}${assignmentText(line)}`);
     }
     if (!quiet) {
@@ -243,26 +226,16 @@ class Simulator {
   }
 
   run(cib: Element, cluster: Cluster, schedule: Schedule): RunResult {
-    const result = runTransition(cib, schedule.graph, {
-      nowEpochSeconds: this.#eventMomentOf(cib),
-      md5Hex: this.options.md5Hex,
-      knows: (id) => findResource(cluster, id) !== undefined,
-      failures: this.options.failures ?? [],
-      startFailureFatal: cluster.properties.startFailureFatal,
-      createNodes: this.injections.nodesUp.length > 0,
-    });
-    const terminated = () => this.#printError("Transition failed: terminated", "An invalid transition was produced");
-    // crm_simulate prints a list's heading with its first item, so an empty list's heading follows the error.
-    const nothing = !result.complete && result.lines.length === 0;
-    if (nothing) terminated();
+    const { failures = [] } = this.options;
+    const result = runTransition(cib, schedule.graph, { ...this.#draftOptions(cluster, cib), failures });
     this.#gap();
     this.#printUnlessQuiet("Executing Cluster Transition:");
-    for (const { kind, text } of result.lines) {
-      if (kind === "error") this.#printErrorAfterItem(text);
-      else this.#printUnlessQuiet(kind === "item" ? `  * ${text}` : text);
-    }
-    if (!result.complete && !nothing) terminated();
-    return result;
+    for (const { kind, text } of result.lines) this.#printUnlessQuiet(kind === "item" ? `  * ${text}` : text);
+
+    // What a cycle keeps out of the graph is left undone too.
+    const complete = result.complete && !schedule.problems.some(({ code }) => code === "order-circle");
+    if (!complete) this.#printError("Transition failed: terminated", "An invalid transition was produced");
+    return { ...result, complete };
   }
 
   end(cib: Element): Details {
@@ -289,7 +262,10 @@ export function simulate(cib: Element, options: SimulateOptions): Simulation {
     after: run?.cib ?? input,
     ...given({ schedule }),
     graphXml: () => (schedule === undefined ? "" : formatXml(transitionElement(schedule.graph, 1), { indent: "  " })),
-    dot: (allActions) => (schedule === undefined ? "" : dotText(cluster, allActions)),
+    dot: (allActions) => {
+      if (schedule === undefined) return "";
+      return dotText(schedule.graph, allActions ? deriveSteps(cluster, place(cluster)) : undefined);
+    },
     ...given({ run, detailsAfter }),
   };
 }

@@ -3,12 +3,14 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { leadingInteger } from "../../model/values/score.ts";
-import { compareText, sameText } from "../../model/values/text.ts";
-import { parametersOf } from "../../services/scheduler/state/attributes.ts";
-import type { Cluster, Node, Resource } from "../../services/scheduler/state/state.ts";
+import { compareText } from "../../model/values/text.ts";
+import { parametersOf } from "../../services/scheduler/define/parameters.ts";
+import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import { isOnline } from "./conditions.ts";
 import { nodeLabel, shownNodes } from "./nodes.ts";
 import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
+import { runningOn } from "./resources.ts";
 import type { View } from "./view.ts";
 
 /** `expected` is the value that a ping resource would set if all its hosts responded. */
@@ -22,33 +24,25 @@ export interface ShownAttribute {
 const HIDDEN = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
 
 /** None for an offline node. */
-export function attributesOf(cluster: Cluster, node: Node): ShownAttribute[] {
-  if (!node.online) return [];
-  const names = [...node.attributes.keys()].filter((name) => !HIDDEN.some((prefix) => name.startsWith(prefix)));
-  return names.sort(compareText).map((name) => {
-    const expected = expectedScore(cluster, node, node.running, name);
-    return { name, value: node.attributes.get(name) ?? "", ...given({ expected }) };
-  });
+export function attributesOf(cluster: Observation, node: Node, values = node.attributes): ShownAttribute[] {
+  if (!isOnline(node)) return [];
+  const expected = pingTargets(cluster, node);
+  const names = [...values.keys()].filter((name) => !HIDDEN.some((prefix) => name.startsWith(prefix)));
+  return names
+    .sort(compareText)
+    .map((name) => ({ name, value: values.get(name) ?? "", ...given({ expected: expected.get(name) }) }));
 }
 
-/** The attribute's value if all hosts of its ping resource respond. */
-function expectedScore(
-  cluster: Cluster,
-  node: Node,
-  resources: readonly Resource[],
-  attribute: string,
-): number | undefined {
-  for (const resource of resources) {
-    const inner = expectedScore(cluster, node, resource.children, attribute);
-    if (inner !== undefined) return inner;
-    if (!["ping", "pingd"].includes(resource.meta.get("type")?.toLowerCase() ?? "")) continue;
-    const parameters = parametersOf(cluster, resource, node);
-    if (!sameText(parameters.get("name") ?? "pingd", attribute)) continue;
-    const hosts = parameters.get("host_list") ?? "";
-    const multiplier = leadingInteger(parameters.get("multiplier") ?? "1") ?? 1;
-    return (hosts === "" ? 0 : hosts.split(" ").length) * multiplier;
-  }
-  return undefined;
+/** By attribute, for the ping resources that run on the node. */
+function pingTargets(cluster: Observation, node: Node): Map<string, number> {
+  const targets = runningOn(cluster, node).flatMap(({ definition }) => {
+    if (definition.kind !== "primitive" || !/^pingd?$/i.test(definition.agent.type)) return [];
+    const parameters = parametersOf(cluster.definitions, definition, node);
+    const hosts = parameters.get("host_list")?.split(" ") ?? [];
+    const multiplier = leadingInteger(parameters.get("multiplier") ?? "") ?? 1;
+    return [[parameters.get("name") ?? "pingd", hosts.length * multiplier] as const];
+  });
+  return new Map(targets.reverse());
 }
 
 export function attributeText({ name, value, expected }: ShownAttribute): string {
@@ -61,7 +55,10 @@ export function attributeText({ name, value, expected }: ShownAttribute): string
 
 export function attributeSection(view: View): List[] {
   const nodes = shownNodes(view).flatMap((node) =>
-    listOf(`Node: ${nodeLabel(view, node)}`, attributesOf(view.cluster, node).map(attributeText)),
+    listOf(
+      `Node: ${nodeLabel(view, node)}`,
+      attributesOf(view.cluster, node, view.visibleAttributes(node)).map(attributeText),
+    ),
   );
   return listOf("Node Attributes", nodes);
 }
@@ -70,7 +67,11 @@ export function attributeElements(view: View): Element[] {
   const attributeElement = ({ name, value, expected }: ShownAttribute): Element =>
     element("attribute", { name, value, expected: expected?.toString() });
   const nodes = shownNodes(view).flatMap((node) =>
-    parentOf("node", { name: node.name }, attributesOf(view.cluster, node).map(attributeElement)),
+    parentOf(
+      "node",
+      { name: node.name },
+      attributesOf(view.cluster, node, view.visibleAttributes(node)).map(attributeElement),
+    ),
   );
   return parentOf("node_attributes", {}, nodes);
 }

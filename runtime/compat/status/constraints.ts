@@ -1,35 +1,28 @@
 // Formats the tickets and the negative location constraints of a status, as text and as XML.
 
-import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { configSection } from "../../model/cib/sections.ts";
-import { sameText } from "../../model/values/text.ts";
-import { unpackLocation } from "../../services/scheduler/constraints/location.ts";
-import { unpackTicket } from "../../services/scheduler/constraints/ticket.ts";
-import { hashOrder } from "../../services/scheduler/state/hash-order.ts";
-import { type Cluster, Role, type Ticket } from "../../services/scheduler/state/state.ts";
-import { topResource } from "../../services/scheduler/state/tree.ts";
+import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { compareText, sameText } from "../../model/values/text.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Ticket } from "../../services/scheduler/observe/state.ts";
 import { nodeLabel } from "./nodes.ts";
 import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
 import { clockText } from "./results.ts";
-import { isNamed, type View } from "./view.ts";
+import type { View } from "./view.ts";
 
-/** Adds the locations, and the tickets that only a constraint names, to an unpacked cluster. A lost ticket's policy takes effect. */
-export function unpackShownConstraints(cluster: Cluster): void {
-  const section = configSection(cluster.cib, "constraints");
-  for (const constraint of childrenNamed(section, "rsc_location")) unpackLocation(cluster, constraint);
-  for (const constraint of childrenNamed(section, "rsc_ticket")) unpackTicket(cluster, constraint);
+function ticketsOf({ tickets, ticketDependencies }: Cluster): Ticket[] {
+  const required = ticketDependencies.map(({ ticket }) => [ticket.id, ticket] as const);
+  return [...new Map([...required, ...tickets]).values()].sort((a, b) => compareText(a.id, b.id));
 }
 
-function ticketsOf({ tickets }: Cluster): Ticket[] {
-  return hashOrder([...tickets.keys()]).flatMap((id) => tickets.get(id) ?? []);
-}
+const lastGranted = ({ lastGrantedEpochSeconds }: Ticket): string | undefined =>
+  lastGrantedEpochSeconds === undefined ? undefined : clockText(lastGrantedEpochSeconds);
 
 const grantText = ({ granted }: Ticket): string => (granted ? "granted" : "revoked");
 
 export function ticketSection({ cluster }: View): List[] {
   const items = ticketsOf(cluster).map((ticket) => {
-    const since = ticket.lastGranted < 0 ? "" : ` last-granted="${clockText(ticket.lastGranted)}"`;
+    const since = lastGranted(ticket) === undefined ? "" : ` last-granted="${lastGranted(ticket)}"`;
     return `${ticket.id}: ${grantText(ticket)}${ticket.standby ? " [standby]" : ""}${since}`;
   });
   return listOf("Tickets", items);
@@ -41,24 +34,30 @@ export function ticketElements({ cluster }: View): Element[] {
       id: ticket.id,
       status: grantText(ticket),
       standby: `${ticket.standby}`,
-      "last-granted": ticket.lastGranted < 0 ? undefined : clockText(ticket.lastGranted),
+      "last-granted": lastGranted(ticket),
     }),
   );
   return parentOf("tickets", {}, tickets);
 }
 
-/** The last constraint comes first. So does the last node, unless the rule has `boolean-op="or"`. */
-function bansOf(view: View, prefix: string) {
-  const { cib, locations, resolve } = view.cluster;
-  const rules = childrenNamed(configSection(cib, "constraints"), "rsc_location").flatMap((constraint) =>
-    childrenNamed(constraint, "rule").flatMap((rule) => resolve(rule) ?? []),
-  );
-  const alternatives = rules.filter(({ attributes }) => sameText(attributes["boolean-op"], "or"));
-  const ascending = new Set(alternatives.map(({ attributes }) => attributes["id"]));
-  return locations.toReversed().flatMap(({ id, resource, role, nodes }) => {
-    if (!id.startsWith(prefix) || !(isNamed(view, resource) || isNamed(view, topResource(resource)))) return [];
-    const bans = (ascending.has(id) ? nodes.toReversed() : nodes).filter(({ score }) => score < 0);
-    return bans.map((ban) => ({ id, resource, isPromoted: role === Role.Promoted, ...ban }));
+/** The ids of the location rules with `boolean-op="or"`. */
+function alternativeRules({ definitions }: Cluster): Set<string | undefined> {
+  const rules = childrenNamed(childNamed(definitions.configuration, "constraints"), "rsc_location")
+    .flatMap((constraint) => childrenNamed(constraint, "rule"))
+    .flatMap((rule) => definitions.ruleInput.resolve(rule) ?? []);
+  return new Set(rules.flatMap(({ attributes }) => (sameText(attributes["boolean-op"], "or") ? attributes["id"] : [])));
+}
+
+/** The last constraint comes first. So does the last node, unless the rule is an alternative. A ban by a rule has the id of the rule. */
+function bansOf({ cluster, resources }: View, prefix: string) {
+  const ascending = alternativeRules(cluster);
+  return cluster.locations.toReversed().flatMap(({ origin, subject, role, scores }) => {
+    const id = origin.element ?? origin.constraint;
+    const isShown = resources === undefined || resources.has(subject.id) || resources.has(subject.service.id);
+    if (!id.startsWith(prefix) || !isShown) return [];
+    const bans = [...scores].filter(([, score]) => score < 0);
+    if (!ascending.has(id)) bans.reverse();
+    return bans.map(([node, score]) => ({ id, resource: subject, isPromoted: role === "Promoted", node, score }));
   });
 }
 

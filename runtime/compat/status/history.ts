@@ -1,220 +1,151 @@
-// Formats the operation history, fail counts and failed operations of a status, as text and as XML.
+// Formats the fail counts and the operation history of a status, as text and as XML.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { leadingInteger } from "../../model/values/score.ts";
-import { failureCount } from "../../services/scheduler/action/fail-counts.ts";
-import { mergeSort } from "../../services/scheduler/state/merge-sort.ts";
-import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
-import type {
-  FailedOperation,
-  FailureCount,
-  HistoryOperation,
-  Node,
-  Resource,
-} from "../../services/scheduler/state/state.ts";
-import { findResource, isGroup, topResource } from "../../services/scheduler/state/tree.ts";
-import { compareAge, readOperation } from "../../services/scheduler/unpack/history-order.ts";
-import { maskedProbe, Result, Status } from "../../services/scheduler/unpack/history-result.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { type Entry, entriesOf, historiesOf, isProbe } from "../../model/history/entries.ts";
+import { RESULT } from "../../model/history/verdict.ts";
+import { failCountsOn, NO_FAILURES } from "../../services/scheduler/observe/fail-counts.ts";
+import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import { isOnline } from "./conditions.ts";
 import { nodeLabel } from "./nodes.ts";
 import { type Item, type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
-import { clockText, durationText, resultName, statusName, zonedText } from "./results.ts";
-import { isNamed, shownId, showsNode, showsResource, type View } from "./view.ts";
+import { findResource, type Resource, shownId, treeOf } from "./resources.ts";
+import { clockText, resultName } from "./results.ts";
+import { showsNode, showsResource, type View } from "./view.ts";
 
-export interface HistoryOptions {
-  /** Otherwise only the resources with a fail count. */
+interface HistoryOptions {
+  /** Without it, only the fail counts. */
   readonly operations: boolean;
   readonly timing: boolean;
 }
 
-interface ResourceHistory extends FailureCount {
-  readonly id: string;
-  readonly resource: Resource;
-  readonly operations: readonly HistoryOperation[];
+interface FailCount {
+  readonly resource: string;
+  readonly failCount: number;
+  readonly migrationThreshold: number;
+  /** Epoch seconds; 0 when not recorded. */
+  readonly lastFailure: number;
 }
 
-interface NodeHistory {
-  readonly node: Node;
-  readonly resources: readonly ResourceHistory[];
+interface History extends FailCount {
+  readonly owner: Resource;
+  readonly element: Element;
 }
 
-const taskOf = (task: string, intervalMs: number): string => (task === "monitor" && intervalMs === 0 ? "probe" : task);
-
-/** Oldest first, without notifications and without the probes that found nothing. */
-function notableOperations(entry: Element): HistoryOperation[] {
-  const notable = childrenNamed(entry, "lrm_rsc_op")
-    .map(readOperation)
-    .filter(({ task, intervalMs, result }) =>
-      taskOf(task, intervalMs) === "probe" ? result !== Result.NotRunning : task !== "notify",
-    );
-  return mergeSort(notable, compareAge);
+/** The nodes that have a state, in the order of the status section. */
+export function recordedNodes({ definitions, nodes }: Observation): Node[] {
+  const byState = new Map(nodes.map((node) => [node.state, node]));
+  return childrenNamed(childNamed(definitions.cib, "status"), "node_state").flatMap(
+    (state) => byState.get(state) ?? [],
+  );
 }
 
-/** The online nodes, in the order of the status section. */
-function nodeHistories(view: View, options: HistoryOptions): NodeHistory[] {
-  const { cluster } = view;
-  return childrenNamed(childNamed(cluster.cib, "status"), "node_state").flatMap((state) => {
-    const node = cluster.nodeById.get(state.attributes["id"]?.toLowerCase() ?? "");
-    if (!node?.online || !showsNode(view, node)) return [];
-    const entries = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
-    const resources = entries.flatMap((entry): ResourceHistory[] => {
-      const { id = "" } = entry.attributes;
-      const resource = findResource(cluster, id);
-      if (resource === undefined || !showsHistory(view, resource)) return [];
-      const failures = failureCount(cluster, resource, node);
-      if (!options.operations) return failures.count > 0 ? [{ id, resource, ...failures, operations: [] }] : [];
-      const operations = notableOperations(entry);
-      return operations.length === 0 ? [] : [{ id: shownId(resource), resource, ...failures, operations }];
-    });
-    return [{ node, resources }];
+/** The counts are the recorded ones. The planner's leave out what has expired, and charge a host with the failures of its guests. */
+function historiesOn(cluster: Observation, node: Node): History[] {
+  const counts = failCountsOn(node);
+  return historiesOf(node.state).flatMap((history) => {
+    const { id = "" } = history.attributes;
+    const owner = treeOf(cluster).subjects.get(history)?.resource ?? findResource(cluster, baseId(id));
+    if (owner === undefined) return [];
+
+    const { meta, settings } = owner.definition;
+    const { count, lastEpochSeconds } = counts.get(shownId(owner)) ?? NO_FAILURES;
+    return {
+      owner,
+      element: history,
+      resource: id,
+      failCount: count,
+      migrationThreshold: meta.get("migration-threshold") === "0" ? 0 : settings.migrationThreshold,
+      lastFailure: count > 0 ? lastEpochSeconds : 0,
+    };
   });
 }
 
-function showsHistory(view: View, resource: Resource): boolean {
-  const top = topResource(resource);
-  return isGroup(top) ? isNamed(view, resource) || isNamed(view, top) : showsResource(view, resource);
+export function failCountsOf(cluster: Observation, node: Node): FailCount[] {
+  return historiesOn(cluster, node)
+    .filter(({ failCount }) => failCount > 0)
+    .map(({ owner: _owner, element: _element, ...count }) => count);
 }
 
-function operationFacts({ element: { attributes }, task, intervalMs, result = 0, changedAt = 0 }: HistoryOperation) {
-  const withUnit = (name: string) => (attributes[name] === undefined ? undefined : `${attributes[name]}ms`);
-  return {
-    call: attributes["call-id"] ?? "",
-    task: taskOf(task, intervalMs),
-    result,
-    interval: intervalMs === 0 ? undefined : `${intervalMs}ms`,
-    times: {
-      "last-rc-change": changedAt > 0 ? clockText(changedAt) : undefined,
-      "exec-time": withUnit("exec-time"),
-      "queue-time": withUnit("queue-time"),
-    },
+/** Notifications, and probes that found nothing, are of no interest. */
+function isTelling(entry: Entry): boolean {
+  return entry.operation !== "notify" && !(isProbe(entry) && entry.result === RESULT.notRunning);
+}
+
+function shownHistories(view: View, node: Node, { operations }: HistoryOptions) {
+  if (!showsNode(view, node)) return [];
+  return historiesOn(view.cluster, node).flatMap((history) => {
+    if (!showsResource(view, history.owner)) return [];
+    if (!operations) return history.failCount > 0 ? [{ ...history, entries: [] }] : [];
+    const entries = entriesOf(history.element).filter(isTelling);
+    return entries.length > 0 ? [{ ...history, resource: shownId(history.owner), entries }] : [];
+  });
+}
+
+const taskOf = (entry: Entry): string => (isProbe(entry) ? "probe" : entry.operation);
+
+function measurementsOf({ intervalMs, epochSeconds, element: { attributes } }: Entry, timing: boolean) {
+  const duration = (name: string) => (attributes[name] === undefined ? undefined : `${attributes[name]}ms`);
+  const times = {
+    "last-rc-change": epochSeconds > 0 ? clockText(epochSeconds) : undefined,
+    "exec-time": duration("exec-time"),
+    "queue-time": duration("queue-time"),
   };
+  return { interval: intervalMs > 0 ? `${intervalMs}ms` : undefined, ...(timing ? times : {}) };
 }
 
-function operationText(operation: HistoryOperation, { timing }: HistoryOptions): string {
-  const { call, task, result, interval, times } = operationFacts(operation);
-  const pairs = Object.entries({ interval, ...(timing ? times : {}) }).flatMap(([name, value]) =>
+function entryText(entry: Entry, timing: boolean): string {
+  const pairs = Object.entries(measurementsOf(entry, timing)).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}="${value}"`],
   );
-  if (timing) pairs.push(`rc=${result} (${resultName(result)})`);
-  return `(${call}) ${task}${pairs.length === 0 ? "" : `: ${pairs.join(" ")}`}`;
+  if (timing) pairs.push(`rc=${entry.result} (${resultName(entry.result)})`);
+  return `(${entry.callId}) ${taskOf(entry)}${pairs.length === 0 ? "" : `: ${pairs.join(" ")}`}`;
+}
+
+function countText({ resource, failCount, migrationThreshold, lastFailure }: FailCount): string {
+  return [
+    `${resource}: migration-threshold=${migrationThreshold}`,
+    ...(failCount > 0 ? [`fail-count=${failCount}`] : []),
+    ...(lastFailure > 0 ? [`last-failure='${clockText(lastFailure)}'`] : []),
+  ].join(" ");
 }
 
 export function historySection(view: View, options: HistoryOptions): List[] {
-  const resourceItem = ({ id, resource, count, lastFailure, operations }: ResourceHistory): Item => {
-    const header = [
-      `${id}: migration-threshold=${resource.banAfterFailures}`,
-      count > 0 ? ` fail-count=${count}` : "",
-      lastFailure > 0 ? ` last-failure='${clockText(lastFailure)}'` : "",
-    ].join("");
-    return options.operations ? { header, items: operations.map((one) => operationText(one, options)) } : header;
-  };
-  const histories = nodeHistories(view, options);
-  const items = histories.flatMap(({ node, resources }) =>
-    listOf(`Node: ${nodeLabel(view, node)}`, resources.map(resourceItem)),
-  );
-  return histories.length === 0 ? [] : [{ header: options.operations ? "Operations" : "Migration Summary", items }];
+  const nodes = recordedNodes(view.cluster).filter((node) => isOnline(node) && showsNode(view, node));
+  const items = nodes.flatMap((node) => {
+    const histories = shownHistories(view, node, options).map((history): Item => {
+      const lines = history.entries.map((entry) => entryText(entry, options.timing));
+      return options.operations ? { header: countText(history), items: lines } : countText(history);
+    });
+    return listOf(`Node: ${nodeLabel(view, node)}`, histories);
+  });
+  return nodes.length === 0 ? [] : [{ header: options.operations ? "Operations" : "Migration Summary", items }];
 }
 
 export function historyElements(view: View, options: HistoryOptions): Element[] {
-  const operationElement = (operation: HistoryOperation): Element => {
-    const { call, task, result, interval, times } = operationFacts(operation);
-    return element("operation_history", {
-      call,
-      task,
-      rc: `${result}`,
-      rc_text: resultName(result),
-      interval,
-      ...times,
+  const entryElement = (entry: Entry): Element =>
+    element("operation_history", {
+      call: `${entry.callId}`,
+      task: taskOf(entry),
+      rc: `${entry.result}`,
+      rc_text: resultName(entry.result),
+      ...measurementsOf(entry, options.timing),
     });
-  };
-  const resourceElement = ({ id, resource, count, lastFailure, operations }: ResourceHistory): Element => {
-    const attributes = {
-      id,
-      orphan: "false",
-      "migration-threshold": `${resource.banAfterFailures}`,
-      "fail-count": count > 0 ? `${count}` : undefined,
-      "last-failure": lastFailure > 0 ? clockText(lastFailure) : undefined,
-    };
-    return element("resource_history", attributes, operations.map(operationElement));
-  };
-  const histories = nodeHistories(view, options);
-  const nodes = histories.flatMap(({ node, resources }) =>
-    parentOf("node", { name: node.name }, resources.map(resourceElement)),
-  );
-  return histories.length === 0 ? [] : [element("node_history", {}, nodes)];
-}
 
-function shownFailures(view: View): FailedOperation[] {
-  return view.cluster.failed.filter(({ node, key, operation }) => {
-    const id = parseOperationKey(key)?.resource;
-    return id !== undefined && showsNode(view, node) && !maskedProbe(operation) && (view.resources?.has(id) ?? true);
-  });
-}
-
-function technicalFailure({ key, node, operation }: FailedOperation): string {
-  const { result = 0, status = 0, changedAt } = operation;
-  const {
-    "call-id": call,
-    "exit-reason": reason,
-    "queue-time": queued,
-    "exec-time": exec,
-  } = operation.element.attributes;
-  return [
-    `${key} on ${node.name} '${resultName(result)}' (${result}): call=${call || "unknown"}`,
-    `status='${statusName(status)}'`,
-    reason && `exitreason='${reason}'`,
-    changedAt !== undefined && `last-rc-change='${clockText(changedAt)}'`,
-    queued && `queued=${queued}ms`,
-    exec && `exec=${exec}ms`,
-  ]
-    .filter(Boolean)
-    .join(", ");
-}
-
-function readableFailure({ key, node, operation }: FailedOperation): string {
-  const { result = 0, status = 0, changedAt } = operation;
-  const { "exit-reason": reason, "exec-time": exec = "" } = operation.element.attributes;
-  const { resource, operation: task = "", intervalMs = 0 } = parseOperationKey(key) ?? {};
-  const execMs = leadingInteger(exec) ?? 0;
-  return [
-    resource,
-    intervalMs > 0 && `${durationText(intervalMs)}-interval`,
-    `${taskOf(task, intervalMs)} on ${node.name}`,
-    status === Status.Done
-      ? `returned '${resultName(result)}'${reason ? ` (${reason})` : ""}`
-      : `could not be executed (${statusName(status)}${reason ? `: ${reason}` : ""})`,
-    changedAt !== undefined && `at ${clockText(changedAt)}`,
-    execMs > 0 && `after ${durationText(execMs)}`,
-  ]
-    .filter(Boolean)
-    .join(" ");
-}
-
-export function failureSection(view: View): List[] {
-  return listOf("Failed Resource Actions", shownFailures(view).map(view.detail ? technicalFailure : readableFailure));
-}
-
-export function failureElements(view: View): Element[] {
-  const failures = shownFailures(view).map(({ key, node, operation }) => {
-    const { result = 0, status = 0, changedAt = 0, intervalMs, task } = operation;
-    const { attributes } = operation.element;
-    const timing = {
-      "last-rc-change": zonedText(changedAt),
-      queued: attributes["queue-time"] ?? "0",
-      exec: attributes["exec-time"] ?? "0",
-      interval: `${intervalMs}`,
-      task,
-    };
-    return element("failure", {
-      [attributes["operation_key"] === undefined ? "id" : "op_key"]: key,
-      node: node.name,
-      exitstatus: resultName(result),
-      exitreason: attributes["exit-reason"] ?? "none",
-      exitcode: `${result}`,
-      call: attributes["call-id"],
-      status: statusName(status),
-      ...(changedAt > 0 ? timing : {}),
+  const nodes = recordedNodes(view.cluster).filter((node) => isOnline(node) && showsNode(view, node));
+  const children = nodes.flatMap((node) => {
+    const histories = shownHistories(view, node, options).map(({ failCount, lastFailure, entries, ...history }) => {
+      const attributes = {
+        id: history.resource,
+        orphan: "false",
+        "migration-threshold": `${history.migrationThreshold}`,
+        "fail-count": failCount > 0 ? `${failCount}` : undefined,
+        "last-failure": lastFailure > 0 ? clockText(lastFailure) : undefined,
+      };
+      return element("resource_history", attributes, entries.map(entryElement));
     });
+    return parentOf("node", { name: node.name }, histories);
   });
-  return parentOf("failures", {}, failures);
+  return nodes.length === 0 ? [] : [element("node_history", {}, children)];
 }

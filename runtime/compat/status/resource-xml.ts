@@ -1,13 +1,26 @@
 // Formats the resource tree as XML, as crm_mon and crm_resource do.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
-import { type Resource, Variant } from "../../services/scheduler/state/state.ts";
-import { agentOf, cloneTargetRole, containerOf, isDisabled, pendingText, stateText } from "./resource-state.ts";
 import {
+  agentText,
+  hasFailed,
+  hasIgnoredFailure,
   isActive,
+  isDisabled,
+  isManaged,
+  isOnline,
+  lockNodeOf,
+  nodesOf,
+  pendingText,
+  stateText,
+  targetRoleOf,
+} from "./conditions.ts";
+import { isUnique, type Resource, shownId } from "./resources.ts";
+import {
+  containerOf,
+  isShownBlocked,
   listedResources,
-  shownId,
-  shownInstances,
+  shownCopies,
   shownMembers,
   shownReplicas,
   showsResource,
@@ -19,54 +32,11 @@ export function resourceListElements(view: View): Element[] {
   return listedResources(view).flatMap((resource) => resourceElements(view, resource));
 }
 
+const FORMATS = { primitive: primitiveElements, group: groupElements, clone: cloneElements, bundle: bundleElements };
+
 /** One resource with its parts; nothing if the view hides it. */
 export function resourceElements(view: View, resource: Resource): Element[] {
-  if (!showsResource(view, resource)) return [];
-  const { id, managed, unique, failed } = resource;
-  const disabled = `${isDisabled(resource)}`;
-  switch (resource.variant) {
-    case Variant.Group: {
-      const attributes = { id, number_resources: `${resource.children.length}`, managed: `${managed}`, disabled };
-      return parentOf(
-        "group",
-        attributes,
-        shownMembers(view, resource).flatMap((one) => resourceElements(view, one)),
-      );
-    }
-    case Variant.Clone: {
-      const whole = { ...view, resources: undefined };
-      const attributes = {
-        id,
-        multi_state: `${resource.promotable}`,
-        unique: `${unique}`,
-        managed: `${managed}`,
-        disabled,
-        failed: `${failed}`,
-        failure_ignored: `${resource.ignoreFailure}`,
-        target_role: cloneTargetRole(resource),
-      };
-      return parentOf(
-        "clone",
-        attributes,
-        shownInstances(view, resource).flatMap((one) => resourceElements(whole, one)),
-      );
-    }
-    case Variant.Bundle: {
-      const container = containerOf(resource);
-      const image = container?.attributes["image"] ?? "";
-      const replicas = shownReplicas(view, resource).map(({ offset, parts }) =>
-        element(
-          "replica",
-          { id: `${offset}` },
-          parts.map((part) => primitiveElement(view, part)),
-        ),
-      );
-      const state = { unique: `${unique}`, managed: `${managed}`, failed: `${failed}` };
-      return parentOf("bundle", { id, type: container?.name, image, ...state }, replicas);
-    }
-    default:
-      return [primitiveElement(view, resource)];
-  }
+  return showsResource(view, resource) ? FORMATS[resource.definition.kind](view, resource) : [];
 }
 
 /** An element, unless it has no children. */
@@ -74,23 +44,73 @@ export function parentOf(name: string, attributes: Record<string, string | undef
   return children.length === 0 ? [] : [element(name, attributes, children)];
 }
 
-function primitiveElement(view: View, resource: Resource): Element {
+function groupElements(view: View, group: Resource): Element[] {
+  const attributes = {
+    id: group.id,
+    number_resources: `${group.children.length}`,
+    managed: `${isManaged(group)}`,
+    disabled: `${isDisabled(group)}`,
+  };
+  const members = shownMembers(view, group).flatMap((member) => resourceElements(view, member));
+  return parentOf("group", attributes, members);
+}
+
+/** Only the instances of a clone or bundle are marked as failed, never the whole. */
+function cloneElements(view: View, clone: Resource): Element[] {
+  const attributes = {
+    id: clone.id,
+    multi_state: `${clone.service.pool?.promotable === true}`,
+    unique: `${isUnique(clone)}`,
+    managed: `${isManaged(clone)}`,
+    disabled: `${isDisabled(clone)}`,
+    failed: "false",
+    failure_ignored: "false",
+    target_role: targetRoleOf(clone),
+  };
+  const whole = { ...view, resources: undefined };
+  const copies = shownCopies(view, clone).flatMap((copy) => resourceElements(whole, copy));
+  return parentOf("clone", attributes, copies);
+}
+
+function bundleElements(view: View, bundle: Resource): Element[] {
+  const container = containerOf(bundle);
+  const attributes = {
+    id: bundle.id,
+    type: container?.name,
+    image: container?.attributes["image"] ?? "",
+    unique: `${isUnique(bundle)}`,
+    managed: `${isManaged(bundle)}`,
+    failed: "false",
+  };
+  const replicas = shownReplicas(view, bundle).map(({ index, parts }) => {
+    const children = parts.flatMap((part) => primitiveElements(view, part));
+    return element("replica", { id: `${index}` }, children);
+  });
+  return parentOf("bundle", attributes, replicas);
+}
+
+function primitiveElements(view: View, resource: Resource): Element[] {
+  const { instance } = resource;
+  if (instance === undefined) return [];
+
+  const nodes = nodesOf(resource);
+  const isBlocked = isShownBlocked(view, instance);
   // Agents search this line for the attributes in this order.
   const attributes = {
     id: shownId(resource),
-    resource_agent: agentOf(resource),
-    role: stateText(view, resource),
-    target_role: resource.meta.get("target-role"),
-    active: `${isActive(resource, "fully")}`,
-    orphaned: `${resource.removed}`,
-    blocked: `${resource.blocked}`,
-    managed: `${resource.managed}`,
-    failed: `${resource.failed}`,
-    failure_ignored: `${resource.ignoreFailure}`,
-    nodes_running_on: `${resource.activeNodes.length}`,
-    pending: view.pending ? pendingText(resource) : undefined,
-    locked_to: resource.lockNode?.name,
+    resource_agent: agentText(instance.primitive),
+    role: stateText(instance, view.pending),
+    target_role: targetRoleOf(resource),
+    active: `${isActive(view.cluster, resource, "fully")}`,
+    orphaned: `${instance.removed}`,
+    blocked: `${isBlocked}`,
+    managed: `${isManaged(resource) && !isBlocked}`,
+    failed: `${hasFailed(view.cluster, instance)}`,
+    failure_ignored: `${hasIgnoredFailure(instance)}`,
+    nodes_running_on: `${nodes.length}`,
+    pending: view.pending ? pendingText(instance) : undefined,
+    locked_to: lockNodeOf(resource)?.name,
   };
-  const nodes = resource.activeNodes.map(({ name, id, online }) => element("node", { name, id, cached: `${online}` }));
-  return element("resource", attributes, nodes);
+  const places = nodes.map((node) => element("node", { name: node.name, id: node.id, cached: `${isOnline(node)}` }));
+  return [element("resource", attributes, places)];
 }

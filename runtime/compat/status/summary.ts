@@ -3,15 +3,16 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { NoQuorumPolicy } from "../../model/cib/properties.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
+import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import { isOnline } from "./conditions.ts";
 import { featureSetOf, nodeLabel } from "./nodes.ts";
 import { type List, listOf, remarks } from "./outline.ts";
-import { countInstances } from "./resource-state.ts";
 import { parentOf } from "./resource-xml.ts";
+import { countInstances } from "./resources.ts";
 import { clockText } from "./results.ts";
 import type { View } from "./view.ts";
 
-export type SummaryPart = "stack" | "dc" | "times" | "counts" | "options";
+type SummaryPart = "stack" | "dc" | "times" | "counts" | "options";
 
 /** The software that runs the cluster, and the last change of its configuration. */
 export interface Provenance {
@@ -22,7 +23,7 @@ export interface Provenance {
 }
 
 /** As the CIB records it. */
-export function recordedProvenance({ cib, properties, nodes }: Cluster): Provenance {
+export function recordedProvenance({ definitions: { cib, properties }, nodes }: Observation): Provenance {
   const { attributes } = cib;
   return {
     stack: properties.values.get("cluster-infrastructure") ?? "unknown",
@@ -47,15 +48,18 @@ const POLICY_TEXTS: Readonly<Record<NoQuorumPolicy, string>> = {
   fence: "Suicide",
 };
 
+const coordinatorOf = ({ nodes }: Observation): Node | undefined => nodes.find((node) => node.isCoordinator);
+
 /** That there is no coordinator is shown unasked. */
-function shownParts({ coordinator }: Cluster, wanted: ReadonlySet<string>): SummaryPart[] {
+function shownParts(cluster: Observation, wanted: ReadonlySet<string>): SummaryPart[] {
   const all = ["stack", "dc", "times", "counts", "options"] as const;
-  return all.filter((part) => wanted.has(part) || (part === "dc" && coordinator === undefined));
+  return all.filter((part) => wanted.has(part) || (part === "dc" && coordinatorOf(cluster) === undefined));
 }
 
 export function summarySection(view: View, wanted: ReadonlySet<string>, provenance: Provenance): List[] {
   const { cluster } = view;
-  const { coordinator, properties } = cluster;
+  const { properties, nowEpochSeconds } = cluster.definitions;
+  const coordinator = coordinatorOf(cluster);
   const { time, user, client, origin } = provenance.change;
   const { total, disabled, blocked } = countInstances(cluster);
   const partition = `${provenance.isMixed ? "MIXED-VERSION " : ""}partition ${cluster.quorate ? "with" : "WITHOUT"} quorum`;
@@ -67,7 +71,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
         ? "Current DC: NONE"
         : `Current DC: ${nodeLabel(view, coordinator)} (version ${provenance.version ?? "unknown"}) - ${partition}`,
     ],
-    times: [`Last updated: ${clockText(cluster.now)}`, ["Last change: ", time ?? "", ...author.flat()].join(" ")],
+    times: [`Last updated: ${clockText(nowEpochSeconds)}`, ["Last change: ", time ?? "", ...author.flat()].join(" ")],
     counts: [
       `${counted(cluster.nodes.length, "node")} configured`,
       `${counted(total, "resource instance")} configured${remarks(
@@ -88,7 +92,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
 }
 
 /** The warning below the summary. */
-export function managementWarning({ properties }: Cluster): string[] {
+export function managementWarning({ definitions: { properties } }: Observation): string[] {
   const warning = "*** Resource management is DISABLED ***";
   if (properties.maintenance)
     return ["", `              ${warning}`, "  The cluster will not attempt to start, stop or recover services"];
@@ -96,7 +100,8 @@ export function managementWarning({ properties }: Cluster): string[] {
 }
 
 export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, provenance: Provenance): Element[] {
-  const { coordinator, properties } = cluster;
+  const { properties, nowEpochSeconds } = cluster.definitions;
+  const coordinator = coordinatorOf(cluster);
   const { time = "", user = "", client = "", origin = "" } = provenance.change;
   const { total, disabled, blocked } = countInstances(cluster);
   const present = coordinator && {
@@ -110,7 +115,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
     stack: [element("stack", { type: provenance.stack })],
     dc: [element("current_dc", { present: `${present !== undefined}`, ...present })],
     times: [
-      element("last_update", { time: clockText(cluster.now) }),
+      element("last_update", { time: clockText(nowEpochSeconds) }),
       element("last_change", { time, user, client, origin }),
     ],
     counts: [
@@ -137,10 +142,10 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
 }
 
 /** The line for Nagios. */
-export function simpleStatus(cluster: Cluster): string {
-  const online = cluster.sortedNodes.filter((node) => node.online);
-  const offline = cluster.sortedNodes.flatMap((node) => (node.online ? [] : [`offline node: ${node.name}`])).join(" ");
-  const warnings = [...(cluster.coordinator === undefined ? ["No DC"] : []), ...(offline === "" ? [] : [offline])];
+export function simpleStatus(cluster: Observation): string {
+  const online = cluster.nodes.filter(isOnline);
+  const offline = cluster.nodes.flatMap((node) => (isOnline(node) ? [] : [`offline node: ${node.name}`])).join(" ");
+  const warnings = [...(coordinatorOf(cluster) === undefined ? ["No DC"] : []), ...(offline === "" ? [] : [offline])];
   if (warnings.length > 0) return `CLUSTER WARN: ${warnings.join(", ")}`;
   const standby = online.filter((node) => node.standby).length;
   const maintenance = online.filter((node) => node.maintenance && !node.standby).length;

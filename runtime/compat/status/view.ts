@@ -1,10 +1,12 @@
 // The display options of a status, and the filters by node and by resource.
 
-import { type Cluster, type Node, type Resource, Variant } from "../../services/scheduler/state/state.ts";
-import { isBundle, outermost, topResource } from "../../services/scheduler/state/tree.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Values } from "../../services/scheduler/define/definitions.ts";
+import type { Instance, Node, Row } from "../../services/scheduler/observe/state.ts";
+import { isActive, isRemoved, isUncertain, nodesOf } from "./conditions.ts";
+import { isBlocked, type Resource, rootOf, shownId, treeOf } from "./resources.ts";
 
 export interface View {
-  /** Unpacked, but not scheduled. */
   readonly cluster: Cluster;
   /** The release whose wording is used: the tools emulate 2.1, `systole simulate` 3.0. */
   readonly release: "2.1" | "3.0";
@@ -17,34 +19,52 @@ export interface View {
   readonly byNode: boolean;
   /** A primitive's line names its nodes. */
   readonly withNode: boolean;
+  /** Show the effects of lost tickets: unclean nodes and blocked resources. */
+  readonly lostTickets: boolean;
   /** Names in lower case; undefined: all. */
   readonly nodes: ReadonlySet<string> | undefined;
   /** Ids; undefined: all. */
   readonly resources: ReadonlySet<string> | undefined;
+  /** The attributes that the reader may see. */
+  readonly visibleAttributes: (node: Node) => Values;
 }
+
+const DEFAULTS: Omit<View, "cluster"> = {
+  release: "2.1",
+  inactive: true,
+  pending: true,
+  detail: false,
+  brief: false,
+  byNode: false,
+  withNode: true,
+  lostTickets: false,
+  nodes: undefined,
+  resources: undefined,
+  visibleAttributes: ({ attributes }) => attributes,
+};
 
 /** The defaults are those of `crm_mon --inactive`. */
 export function viewOf(cluster: Cluster, options: Partial<Omit<View, "cluster">> = {}): View {
-  const flags = { inactive: true, pending: true, detail: false, brief: false, byNode: false, withNode: true };
-  return { cluster, release: "2.1", ...flags, nodes: undefined, resources: undefined, ...options };
+  return { cluster, ...DEFAULTS, ...options };
 }
 
 export function showsNode({ nodes }: View, node: Pick<Node, "name">): boolean {
   return nodes?.has(node.name.toLowerCase()) ?? true;
 }
 
-/** Instances of an anonymous clone are shown without their number. */
-export function shownId(resource: Resource): string {
-  return resource.unique ? resource.id : resource.configId;
+export function isUnclean({ cluster, lostTickets }: View, node: Node): boolean {
+  return isUncertain(cluster, node) && (lostTickets || cluster.distrusted.get(node)?.kind !== "ticket-lost");
 }
 
-export function isActive(resource: Resource, extent: "partly" | "fully"): boolean {
-  return resource.methods.active(resource, extent === "fully");
+/** It is held by a failure, by running twice, or by a lost ticket with loss-policy=freeze. */
+export function isShownBlocked({ cluster, lostTickets }: View, instance: Instance): boolean {
+  return isBlocked(cluster, instance) || (lostTickets && instance.frozen === "ticket");
 }
 
 /** Active, but on none of the shown nodes. */
-export function runsElsewhere(view: View, resource: Resource): boolean {
-  return isActive(resource, "partly") && !resource.activeNodes.some((node) => showsNode(view, node));
+function runsElsewhere(view: View, resource: Resource): boolean {
+  if (view.nodes === undefined) return false;
+  return isActive(view.cluster, resource, "partly") && !nodesOf(resource).some((node) => showsNode(view, node));
 }
 
 export function isNamed({ resources }: View, resource: Resource): boolean {
@@ -52,58 +72,71 @@ export function isNamed({ resources }: View, resource: Resource): boolean {
 }
 
 /** The filter names the resource or a part of it. */
-export function containsNamed(view: View, resource: Resource): boolean {
-  if (isNamed(view, resource)) return true;
-  const replicas = resource.bundle?.replicas.flatMap(({ ip, child, container, remote }) => [
-    ip,
-    child,
-    container,
-    remote,
-  ]);
-  return (replicas ?? resource.children).some((part) => part !== undefined && containsNamed(view, part));
+function containsNamed(view: View, resource: Resource): boolean {
+  return isNamed(view, resource) || resource.children.some((part) => containsNamed(view, part));
 }
 
 /** The filter names the resource, or something that it belongs with. */
 export function showsResource(view: View, resource: Resource): boolean {
   if (containsNamed(view, resource)) return true;
-  if (resource.variant === Variant.Group) return isNamed(view, topResource(resource));
-  if (resource.children.length > 0 || resource.parent === undefined) return false;
-  const root = outermost(resource);
-  return containsNamed(view, isBundle(root) ? root : topResource(resource));
+  const root = rootOf(view.cluster, resource);
+  return resource.instance === undefined ? isNamed(view, root) : containsNamed(view, root);
 }
 
 /** The top-level resources of a resource list. */
 export function listedResources(view: View): Resource[] {
-  return view.cluster.resources.filter((resource) => {
-    const isFull = isActive(resource, "fully");
-    if (resource.removed && !isFull) return false;
+  const { cluster } = view;
+  return treeOf(cluster).roots.filter((resource) => {
+    const isFull = isActive(cluster, resource, "fully");
+    if (isRemoved(resource) && !isFull) return false;
     if (view.byNode) return !isFull;
-    return (view.inactive || isActive(resource, "partly")) && !runsElsewhere(view, resource);
+    return (view.inactive || isActive(cluster, resource, "partly")) && !runsElsewhere(view, resource);
   });
 }
 
 export function shownMembers(view: View, group: Resource): Resource[] {
   return group.children.filter((member) => {
     if (view.resources !== undefined && isNamed(view, member)) return true;
-    return isNamed(view, group) && (view.inactive || isActive(member, "partly"));
+    return isNamed(view, group) && (view.inactive || isActive(view.cluster, member, "partly"));
   });
 }
 
-export function shownInstances(view: View, clone: Resource): Resource[] {
+/** A copy beyond clone-max that has stopped. */
+function isLeftover(copy: Resource): boolean {
+  return isRemoved(copy) && nodesOf(copy).length === 0;
+}
+
+export function shownCopies(view: View, clone: Resource): Resource[] {
   const matches = isNamed(view, clone) ? showsResource : containsNamed;
-  return clone.children.filter((child) => !runsElsewhere(view, child) && matches(view, child));
+  return clone.children.filter((copy) => !isLeftover(copy) && !runsElsewhere(view, copy) && matches(view, copy));
 }
 
 export interface ShownReplica {
-  readonly offset: number;
+  readonly index: number;
+  readonly address: Resource | undefined;
+  readonly content: Resource | undefined;
+  readonly container: Resource;
+  readonly connection: Resource | undefined;
+  /** Those of the four that the filter shows. */
   readonly parts: readonly Resource[];
 }
 
 export function shownReplicas(view: View, bundle: Resource): ShownReplica[] {
   const matches = isNamed(view, bundle) ? showsResource : containsNamed;
-  return (bundle.bundle?.replicas ?? []).flatMap(({ offset, ip, child, container, remote }) => {
-    const parts = [ip, child, container, remote].filter((part) => part !== undefined);
-    const shown = parts.filter((part) => matches(view, part));
-    return runsElsewhere(view, container) || shown.length === 0 ? [] : [{ offset, parts: shown }];
+  const byInstance = new Map(bundle.children.map((part) => [part.instance, part]));
+  const partOf = ({ instances }: Row, implicit: string | undefined): Resource | undefined =>
+    byInstance.get(instances.find(({ primitive }) => primitive.implicit === implicit));
+
+  return bundle.service.rows.flatMap((row) => {
+    const all = ["address", undefined, "container", "connection"].map((implicit) => partOf(row, implicit));
+    const [address, content, container, connection] = all;
+    const parts = all.filter((part) => part !== undefined).filter((part) => matches(view, part));
+    if (container === undefined || runsElsewhere(view, container) || parts.length === 0) return [];
+    return [{ index: row.index, address, content, container, connection, parts }];
   });
+}
+
+/** The bundle's docker, podman or rkt element. */
+export function containerOf({ definition }: Resource) {
+  return definition.element.children.find(({ name }) => ["docker", "podman", "rkt"].includes(name));
 }

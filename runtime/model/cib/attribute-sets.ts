@@ -1,7 +1,7 @@
 // Attribute sets (instance_attributes, meta_attributes, cluster_property_set, utilization): precedence, rules and id-ref.
 // Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
 import { parseScore } from "../values/score.ts";
 
@@ -75,18 +75,21 @@ export function readSets(
 ): void {
   if (owner === undefined) return;
   for (const set of setsByPrecedence(owner, kind, input.resolve)) {
-    const rule = set.children.find((child) => child.name === "rule");
+    const rule = childNamed(set, "rule");
     if (rule !== undefined && !ruleHolds(rule, input)) continue;
-    const inner = set.children[0]?.name === "attributes" ? set.children[0] : set;
-    for (const child of inner.children) {
+
+    // The oldest schemas wrap the pairs in <attributes>.
+    for (const child of (childNamed(set, "attributes") ?? set).children) {
       const pair = child.name === "nvpair" ? input.resolve(child) : undefined;
-      const name = pair?.attributes["name"];
-      const value = pair?.attributes["value"];
+      if (pair === undefined) continue;
+      const { name, value } = pair.attributes;
       if (name === undefined || value === undefined) continue;
-      if (isDefault(value)) values.delete(name);
-      else if (!values.has(name)) {
+      if (isDefault(value)) {
+        values.delete(name);
+        sources?.delete(name);
+      } else if (!values.has(name)) {
         values.set(name, value);
-        sources?.set(name, child);
+        sources?.set(name, pair);
       }
     }
   }

@@ -6,7 +6,8 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { upgradeCib } from "../upgrade.ts";
-import { dateHolds, type RuleInput } from "../values/rule.ts";
+import type { RuleInput } from "../values/rule.ts";
+import { dateHolds } from "../values/rule-dates.ts";
 import { makeResolver, type Resolver } from "./attribute-sets.ts";
 import type { Moment } from "./moment.ts";
 
@@ -84,13 +85,13 @@ export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: 
 
 /** The next second at which the result of `configurationAt` may change, if any. */
 export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: Moment): number | undefined {
-  const { dates, resolve } = parse(cib);
+  const { dates } = parse(cib);
   let next: number | undefined;
   const changesAt = (epochSeconds: number): void => {
     next = earliest(next, epochSeconds);
   };
   for (const date of dates) {
-    dateHolds(date, { nowEpochSeconds, zoneMinutes, resolve, changesAt });
+    dateHolds(date, { nowEpochSeconds, zoneMinutes, changesAt });
     // A date_spec has no computed next change, so it is polled at its resolution.
     const pattern = childNamed(date, "date_spec");
     const step = pattern?.attributes["seconds"] === undefined ? 60 : 1;

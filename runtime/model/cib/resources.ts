@@ -1,9 +1,9 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
-import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { hasRules, isDefault, type Resolver, readSets } from "./attribute-sets.ts";
+import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
 
 /** Strips the clone instance number. */
@@ -31,16 +31,16 @@ export function primitiveIds(resource: Element): string[] {
 
 /** The template's content first, then the primitive's own; operations of the primitive replace those of the template. */
 export function withTemplate(primitive: Element, template: Element): Element {
-  const own = childNamed(primitive, "operations");
-  const inherited = childNamed(template, "operations");
-  let children = [...template.children, ...primitive.children];
-  if (own !== undefined && inherited !== undefined) {
-    const missing = inheritedOperations(own.children, inherited.children);
-    const merged: Element = { ...own, children: [...own.children, ...missing] };
-    children = children.filter((child) => child !== inherited).map((child) => (child === own ? merged : child));
-  }
-  const { id = "" } = primitive.attributes;
-  return { name: primitive.name, attributes: { ...template.attributes, id }, children };
+  const ownOperations = childNamed(primitive, "operations");
+  const templateOperations = childNamed(template, "operations");
+  const children = [...template.children, ...primitive.children];
+  const attributes = { ...template.attributes, id: primitive.attributes["id"] };
+  if (ownOperations === undefined || templateOperations === undefined)
+    return element(primitive.name, attributes, children);
+
+  const inherited = inheritedOperations(ownOperations.children, templateOperations.children);
+  const operations = withChildren(ownOperations, [...ownOperations.children, ...inherited]);
+  return element(primitive.name, attributes, [...children.filter(({ name }) => name !== "operations"), operations]);
 }
 
 const SETS = new Set(["meta_attributes", "instance_attributes", "utilization"]);
@@ -87,10 +87,6 @@ export interface Lineage {
   readonly meta: ReadonlyMap<string, string>;
 }
 
-function addMissing(meta: Map<string, string>, from: ReadonlyMap<string, string>): void {
-  for (const [name, value] of from) if (!isDefault(value) && !meta.has(name)) meta.set(name, value);
-}
-
 /** Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input` names its agent. */
 export function readMeta(
   { config, parent }: Omit<Lineage, "meta">,
@@ -98,20 +94,18 @@ export function readMeta(
   meta: Map<string, string>,
   input: RuleInput,
 ): void {
-  for (const name in config.attributes) {
-    const value = config.attributes[name];
-    if (value !== undefined && !isDefault(value) && !meta.has(name)) meta.set(name, value);
-  }
+  const inherit = (values: Iterable<readonly [string, string]>): void => {
+    for (const [name, value] of values) if (!meta.has(name) && !isDefault(value)) meta.set(name, value);
+  };
+
+  // The oldest schemas wrote options as XML attributes.
+  inherit(Object.entries(config.attributes));
   readSets(config, "meta_attributes", meta, input);
-  if (parent !== undefined) {
-    const inherited = new Map<string, string>();
-    for (let above: Lineage | undefined = parent; above !== undefined; above = above.parent) {
-      readSets(above.config, "meta_attributes", inherited, input);
-    }
-    addMissing(meta, inherited);
+  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
+    inherit(valuesOf(ancestor.config, "meta_attributes", input));
   }
   readSets(defaults, "meta_attributes", meta, input);
-  if (parent !== undefined) addMissing(meta, parent.meta);
+  inherit(parent?.meta ?? []);
 }
 
 /** The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node that runs it. */
@@ -160,7 +154,7 @@ export function readResource(
   const children: ConfiguredResource[] = [];
   const resource = { id, config, parent, meta, children };
   const defaults = childNamed(configuration.element, "rsc_defaults");
-  readMeta(resource, defaults, meta, { ...configuration.input, resourceClass, provider, type });
+  readMeta(resource, defaults, meta, { resourceClass, provider, type, ...configuration.input });
   for (const child of written.children) {
     if (isResource(child)) children.push(readResource(configuration, child, resource));
   }

@@ -39,8 +39,8 @@ export function defaultTimeouts(configuration: Element | undefined): DefaultTime
   if (configuration === undefined || section === undefined) return () => undefined;
   const resolve = makeResolver(configuration);
   const timeless = filterChildren(section, (set) => !dependsOnDate(set, resolve));
-  return ({ class: resourceClass, provider, type }, { attributes: { name, interval } }) => {
-    const subject = { resourceClass, provider, type, operation: name, intervalMs: parseIntervalMs(interval) };
+  return ({ class: resourceClass, provider, type }, { attributes: { name = "", interval } }) => {
+    const subject = { resourceClass, provider, type, operation: { name, intervalMs: parseIntervalMs(interval) } };
     const timeout = valuesOf(timeless, "meta_attributes", { ...momentAt(0), resolve, ...subject }).get("timeout");
     return (parseMilliseconds(timeout ?? "") ?? 0) > 0 ? timeout : undefined;
   };

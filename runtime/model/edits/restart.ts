@@ -4,7 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { baseId, primitivesIn } from "../cib/resources.ts";
-import { historiesOf } from "../status/history.ts";
+import { historiesOf } from "../history/entries.ts";
 import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";

@@ -1,12 +1,12 @@
-// Derives each resource's role and failures on a node from its operation history.
-//
-// The history keeps the last result of each operation, numbered in call order. Replaying the entries in that order gives the state.
-// Source of the format: <lrm_rsc_op> of Pacemaker's status section (rc-code, op-status, transition-key, call-id, last-rc-change).
+// Presents what the operation history says of a resource on a node as an activity and its failed operations.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
+import { type Entry, entriesOf, isProbe, STATUS } from "../history/entries.ts";
+import { type Replay, replay } from "../history/replay.ts";
+import { RESULT } from "../history/verdict.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 export interface ResourceOnNode {
@@ -22,52 +22,6 @@ export interface ResourceOnNode {
   readonly hasFailures: boolean;
   /** Recovery then needs fencing or an operator. */
   readonly stopFailed: boolean;
-}
-
-const STATUS_PENDING = -1;
-const STATUS_CANCELLED = 1;
-const STATUS_TIMED_OUT = 2;
-
-interface Entry {
-  readonly operation: string;
-  readonly intervalMs: number;
-  readonly status: number;
-  readonly rc: number;
-  readonly expected: number | undefined;
-  readonly callId: number;
-  readonly changed: number;
-  readonly element: Element;
-}
-
-function readEntry(element: Element): Entry {
-  const attributes = element.attributes;
-  const number = (name: string): number => Number.parseInt(attributes[name] ?? "", 10);
-  const orElse = (value: number, fallback: number): number => (Number.isNaN(value) ? fallback : value);
-  const expected = Number.parseInt((attributes["transition-key"] ?? "").split(":")[2] ?? "", 10);
-  return {
-    operation: attributes["operation"] ?? "",
-    intervalMs: orElse(number("interval"), 0),
-    status: orElse(number("op-status"), 0),
-    rc: orElse(number("rc-code"), 0),
-    expected: Number.isNaN(expected) ? undefined : expected,
-    callId: orElse(number("call-id"), 0),
-    changed: orElse(number("last-rc-change"), 0),
-    element,
-  };
-}
-
-/** Sorts chronologically, with pending operations last. */
-function inOrder(entries: readonly Entry[]): Entry[] {
-  const place = (entry: Entry): number => (entry.callId < 0 ? Number.MAX_SAFE_INTEGER : entry.callId);
-  return [...entries].sort((a, b) => place(a) - place(b) || a.changed - b.changed);
-}
-
-interface State {
-  role: Activity["role"];
-  pending: string | undefined;
-  failed: boolean;
-  stopFailed: boolean;
-  degraded: string | undefined;
 }
 
 const PENDING: Readonly<Record<string, string>> = {
@@ -91,121 +45,75 @@ export interface HistoryContext {
 export function readHistory(resource: Element, node: string, context: HistoryContext): ResourceOnNode {
   const id = resource.attributes["id"] ?? "";
   const base = baseId(id);
-  const state: State = { role: "Stopped", pending: undefined, failed: false, stopFailed: false, degraded: undefined };
-  const failures = new Map<string, FailedOperation>();
-  let hasFailures = false;
-  for (const entry of inOrder(childrenNamed(resource, "lrm_rsc_op").map(readEntry))) {
-    if (entry.status === STATUS_CANCELLED) continue;
-    if (entry.status === STATUS_PENDING) {
-      state.pending = PENDING[entry.operation];
-      if (entry.operation === "start" || entry.operation === "migrate_from") state.role = running(context);
-      continue;
-    }
-    state.pending = undefined;
-    const failed = hasFailed(entry);
-    hasFailures ||= failed;
-    if (failed && !hasExpired(entry, context))
-      failures.set(`${entry.operation} ${entry.callId}`, failedOperation(entry, id, node));
-    apply(entry, failed, state, context);
-  }
+  const entries = entriesOf(resource);
+  const finished = entries.filter(({ status }) => status !== STATUS.pending);
+  const pending = entries.findLast(
+    (entry) => entry.status === STATUS.pending && (entry.callId < 0 || entry === entries.at(-1)),
+  );
+
+  // An expired failure is shown as the state until the cluster has cleared it.
+  const state = replay(finished, {
+    promotable: context.promotable,
+    managed: true,
+    hasExpired: () => false,
+    // With on-fail=demote, nothing follows the demote.
+    recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
+  });
+  const stopFailed = state.failed?.entry.operation === "stop";
+  const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
   const activity: Activity = {
     node,
-    role: state.role,
+    role: isStarting ? running(context) : evidentRole(state, finished, context),
     ...(id === base ? {} : { instance: id }),
-    ...given({ pending: state.pending }),
-    failed: state.failed,
-    ...given({ degraded: state.degraded }),
-    blocked: state.stopFailed && !context.fencing,
+    ...given({ pending: pending && PENDING[pending.operation] }),
+    failed: state.failed !== undefined,
+    ...given({ degraded: state.degraded && (state.degraded.element.attributes["exit-reason"] ?? "") }),
+    blocked: stopFailed && !context.fencing,
   };
+
+  // The last failure is recorded twice.
+  const current = state.failures.filter((entry) => !hasExpired(entry, context));
+  const distinct = new Map(current.map((entry) => [`${entry.operation} ${entry.callId}`, entry]));
+  const failedOperations = [...distinct.values()].map((entry) => failedOperation(entry, id, node));
   const agent = agentOf({ config: resource });
-  const failedOperations = [...failures.values()];
-  return { id, base, agent, node, activity, failedOperations, hasFailures, stopFailed: state.stopFailed };
+  return { id, base, agent, node, activity, failedOperations, hasFailures: state.failures.length > 0, stopFailed };
 }
 
 function running(context: HistoryContext): Activity["role"] {
   return context.promotable ? "Unpromoted" : "Started";
 }
 
-function isDegraded(rc: number): boolean {
-  return rc === 190 || rc === 191;
-}
-
-/** A probe succeeds whether or not it finds the resource running. */
-function hasFailed(entry: Entry): boolean {
-  if (entry.status !== 0 && entry.status !== 4 && entry.status !== STATUS_TIMED_OUT) return true;
-  if (entry.status === STATUS_TIMED_OUT) return true;
-  if (entry.operation === "notify") return false;
-  if (entry.operation === "monitor" && entry.intervalMs === 0) return ![0, 7, 8, 190, 191].includes(entry.rc);
-  if (isDegraded(entry.rc)) return false;
-  return entry.rc !== (entry.expected ?? 0) && !(entry.operation === "stop" && entry.rc === 7);
-}
-
-function hasExpired(entry: Entry, context: HistoryContext): boolean {
-  if (context.failureTimeoutMs === 0 || entry.changed === 0) return false;
-  return entry.changed * 1000 + context.failureTimeoutMs <= context.epochMs;
-}
-
-function apply(entry: Entry, failed: boolean, state: State, context: HistoryContext): void {
-  // A later healthy monitor result replaces this entry.
-  if (entry.operation !== "monitor") state.degraded = undefined;
-  else if (isDegraded(entry.rc)) state.degraded = entry.element.attributes["exit-reason"] ?? "";
-  switch (entry.operation) {
-    case "start":
-    case "migrate_from":
-      state.role = running(context);
-      state.failed = failed;
-      break;
-    case "stop":
-      if (failed) state.stopFailed = true;
-      else state.role = "Stopped";
-      state.failed = failed;
-      break;
-    case "migrate_to":
-      if (!failed) state.role = "Stopped";
-      state.failed = failed;
-      break;
-    case "promote":
-      if (!failed) state.role = "Promoted";
-      state.failed = failed;
-      break;
-    case "demote":
-      if (!failed) state.role = "Unpromoted";
-      state.failed = failed;
-      break;
-    case "monitor":
-      applyMonitor(entry, failed, state, context);
-      break;
+/** The replay gives the highest role that the resource may have, which recovery must assume. A status shows the role that it was last seen in. */
+function evidentRole({ role, failed }: Replay, entries: readonly Entry[], context: HistoryContext): Activity["role"] {
+  const last = entries.findLast(({ operation }) => operation !== "notify");
+  if (failed !== undefined && failed.entry.callId === last?.callId) {
+    const { operation, result, status } = failed.entry;
+    if (operation === "monitor" && result === RESULT.notRunning && status === STATUS.done) return "Stopped";
+    if (operation === "promote") return running(context);
   }
+
+  const lastChange = entries.findLast(({ operation }) => operation !== "monitor" && operation !== "notify");
+  if (failed === undefined && lastChange?.operation === "migrate_to") return "Stopped";
+  return role === "Unpromoted" ? running(context) : role;
 }
 
-function applyMonitor(entry: Entry, failed: boolean, state: State, context: HistoryContext): void {
-  // An agent that is not installed (5) or has invalid parameters (2) cannot have started anything; after other errors the resource may be active.
-  const refused = entry.intervalMs === 0 && (entry.rc === 5 || entry.rc === 2);
-  if (entry.rc === 7 && entry.status === 0) state.role = "Stopped";
-  else if (entry.rc === 8 || entry.rc === 9 || entry.rc === 191) state.role = "Promoted";
-  else if (entry.rc === 0 && !failed) state.role = running(context);
-  else if (!failed) state.role = state.role === "Stopped" ? running(context) : state.role;
-  else if (refused) state.role = "Stopped";
-  else if (state.role === "Stopped") state.role = running(context);
-  state.failed = failed && !refused;
+function hasExpired({ epochSeconds }: Entry, context: HistoryContext): boolean {
+  if (context.failureTimeoutMs === 0 || epochSeconds === 0) return false;
+  return epochSeconds * 1000 + context.failureTimeoutMs <= context.epochMs;
 }
 
 function failedOperation(entry: Entry, resource: string, node: string): FailedOperation {
-  const result = entry.status === STATUS_TIMED_OUT ? "timed out" : ocfResultText(entry.rc);
+  const result = entry.status === STATUS.timedOut ? "timed out" : ocfResultText(entry.result);
   const execTime = Number.parseInt(entry.element.attributes["exec-time"] ?? "", 10);
   return {
     resource,
     node,
-    operation: entry.operation === "monitor" && entry.intervalMs === 0 ? "probe" : entry.operation,
+    operation: isProbe(entry) ? "probe" : entry.operation,
     intervalMs: entry.intervalMs,
-    rc: entry.rc,
+    rc: entry.result,
     result,
     reason: entry.element.attributes["exit-reason"] ?? "",
-    ...(entry.changed === 0 ? {} : { epochSeconds: entry.changed }),
+    ...(entry.epochSeconds === 0 ? {} : { epochSeconds: entry.epochSeconds }),
     ...(Number.isNaN(execTime) ? {} : { execTimeMs: execTime }),
   };
-}
-
-export function historiesOf(nodeState: Element): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(nodeState, "lrm"), "lrm_resources"), "lrm_resource");
 }

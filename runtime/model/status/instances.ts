@@ -9,8 +9,9 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten, type Moment } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { baseId } from "../cib/resources.ts";
+import { historiesOf } from "../history/entries.ts";
 import { isTrue } from "../values/text.ts";
-import { historiesOf, readHistory } from "./history.ts";
+import { readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
 
 function membersOf(

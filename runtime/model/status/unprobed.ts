@@ -5,10 +5,10 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { baseId } from "../cib/resources.ts";
+import { historiesOf } from "../history/entries.ts";
 import { keptStateOf } from "../records/kept-state.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import type { Configured } from "./configured.ts";
-import { historiesOf } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ResourceStatus } from "./schema.ts";
 

@@ -7,11 +7,11 @@ import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
 const ID_PREFIX = "pcmk__3_10_upgrade-";
 
-const RENAMED_PROPERTIES: Readonly<Record<string, string>> = {
-  "crmd-finalization-timeout": "join-finalization-timeout",
-  "crmd-integration-timeout": "join-integration-timeout",
-  "crmd-transition-delay": "transition-delay",
-};
+const RENAMED_PROPERTIES = new Map<string, string>([
+  ["crmd-finalization-timeout", "join-finalization-timeout"],
+  ["crmd-integration-timeout", "join-integration-timeout"],
+  ["crmd-transition-delay", "transition-delay"],
+]);
 
 const PAIR_SETS = new Set(["cluster_property_set", "instance_attributes", "meta_attributes", "utilization"]);
 const RESOURCES = new Set(["primitive", "template", "group", "clone", "master", "bundle", "rsc_defaults"]);
@@ -27,7 +27,7 @@ function isRemovedMeta(name: string, set: Element, owner: Element): boolean {
 
 function isOldProperty(name: string, value: string | undefined): boolean {
   if (name === "stonith-action") return value === "poweroff";
-  return name === "remove-after-stop" || RENAMED_PROPERTIES[name] !== undefined;
+  return name === "remove-after-stop" || RENAMED_PROPERTIES.has(name);
 }
 
 function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
@@ -125,7 +125,7 @@ function upgradePair(pair: Element, set: Element, owner: Element): readonly Elem
   if (isRemovedMeta(name, set, owner)) return [];
   if (set.name !== "cluster_property_set" || !isOldProperty(name, value)) return [pair];
   if (name === "stonith-action") return [renamedPair(pair, name, "off")];
-  const better = RENAMED_PROPERTIES[name];
+  const better = RENAMED_PROPERTIES.get(name);
   return better === undefined ? [] : [renamedPair(pair, better)];
 }
 

@@ -14,17 +14,17 @@ interface Change {
 
 const DROP: Change = {};
 
-const MOVED_PROPERTIES: Readonly<Record<string, Change>> = {
-  "default-action-timeout": { name: "timeout", to: "op_defaults" },
-  "default-resource-stickiness": { name: "resource-stickiness", to: "rsc_defaults" },
-  "is-managed-default": { name: "is-managed", to: "rsc_defaults" },
-  "default-migration-threshold": DROP,
-  "default-resource-failure-stickiness": DROP,
-  "expected-quorum-votes": DROP,
-  "notification-agent": DROP,
-  "notification-recipient": DROP,
-  transition_idle_timeout: { name: "cluster-delay" },
-};
+const MOVED_PROPERTIES = new Map<string, Change>([
+  ["default-action-timeout", { name: "timeout", to: "op_defaults" }],
+  ["default-resource-stickiness", { name: "resource-stickiness", to: "rsc_defaults" }],
+  ["is-managed-default", { name: "is-managed", to: "rsc_defaults" }],
+  ["default-migration-threshold", DROP],
+  ["default-resource-failure-stickiness", DROP],
+  ["expected-quorum-votes", DROP],
+  ["notification-agent", DROP],
+  ["notification-recipient", DROP],
+  ["transition_idle_timeout", { name: "cluster-delay" }],
+]);
 
 /** Properties that were also written with underscores. */
 const UNDERSCORED = new Set([
@@ -38,14 +38,14 @@ const OLD_INFRASTRUCTURES = new Set([
   ...["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"],
 ]);
 
-const DEVICE_PARAMETERS: Readonly<Record<string, string>> = {
-  pcmk_list_cmd: "pcmk_list_action",
-  pcmk_monitor_cmd: "pcmk_monitor_action",
-  pcmk_off_cmd: "pcmk_off_action",
-  pcmk_on_cmd: "pcmk_on_action",
-  pcmk_reboot_cmd: "pcmk_reboot_action",
-  pcmk_status_cmd: "pcmk_status_action",
-};
+const DEVICE_PARAMETERS = new Map<string, string>([
+  ["pcmk_list_cmd", "pcmk_list_action"],
+  ["pcmk_monitor_cmd", "pcmk_monitor_action"],
+  ["pcmk_off_cmd", "pcmk_off_action"],
+  ["pcmk_on_cmd", "pcmk_on_action"],
+  ["pcmk_reboot_cmd", "pcmk_reboot_action"],
+  ["pcmk_status_cmd", "pcmk_status_action"],
+]);
 
 const ISOLATION = new Set(["isolation", "isolation-host", "isolation-instance", "isolation-wrapper"]);
 const FAILURE_STICKINESS = new Set(["resource-failure-stickiness", "resource_failure_stickiness"]);
@@ -68,7 +68,7 @@ function propertyChange(pair: Element): Change | undefined {
   if (canonical === "default-resource-failure-stickiness" && value === "-INFINITY") {
     return { name: "migration-threshold", to: "rsc_defaults", value: "1" };
   }
-  return MOVED_PROPERTIES[canonical] ?? (underscored ? { name: dashed } : undefined);
+  return MOVED_PROPERTIES.get(canonical) ?? (underscored ? { name: dashed } : undefined);
 }
 
 function isPrimitive(parent: Element): boolean {
@@ -82,7 +82,7 @@ function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
     return name === "requires" || (set.name !== "meta_attributes" && OPERATION_ATTRIBUTES.has(name));
   if (!isPrimitive(owner)) return false;
   if (set.name === "meta_attributes") return ISOLATION.has(name);
-  return set.name === "instance_attributes" && (name === "pcmk_arg_map" || DEVICE_PARAMETERS[name] !== undefined);
+  return set.name === "instance_attributes" && (name === "pcmk_arg_map" || DEVICE_PARAMETERS.has(name));
 }
 
 /** True if the configuration is valid in schema 2.x but not in 3.0. */
@@ -192,7 +192,7 @@ function upgradeMeta(pair: Element): readonly Element[] | undefined {
 
 function upgradeParameter(pair: Element): readonly Element[] | undefined {
   const { name = "", value = "" } = pair.attributes;
-  const renamed = DEVICE_PARAMETERS[name];
+  const renamed = DEVICE_PARAMETERS.get(name);
   if (renamed !== undefined) return [renamedPair(pair, renamed)];
   if (name !== "pcmk_arg_map") return undefined;
   const [, port] = /^port:([^,]*)$/.exec(value) ?? [];

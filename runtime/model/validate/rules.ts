@@ -3,7 +3,7 @@
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
 import { runToCompletion } from "../steps.ts";
-import { parseRange } from "../values/rule.ts";
+import { parseRange } from "../values/rule-dates.ts";
 import { isTrue } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkIneffective } from "./ineffective.ts";

@@ -3,7 +3,7 @@
 
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
 import { parseInstant } from "../values/iso8601.ts";
-import { parseRange } from "../values/rule.ts";
+import { parseRange } from "../values/rule-dates.ts";
 import { parseBoolean } from "../values/text.ts";
 
 /** `wanted` completes the message "… is not". */

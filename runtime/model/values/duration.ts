@@ -35,53 +35,40 @@ export interface CalendarDuration {
   readonly seconds: number;
 }
 
+/** A space or a slash ends it. */
+const ISO_DURATION = /^P((?:[+-]?\d+[YMWDHS])*)(?:T+((?:[+-]?\d+[YMWDHS])*))?(?:$|[ /])/;
+
+/** Parses "P1Y2M", "P2W" or "PT1H30M". M means months before the T, and minutes after it. */
 export function parseIsoDuration(text: string): CalendarDuration | undefined {
-  if (!/^P(?=[^\s/])/.test(text)) return undefined;
-  const sum = { years: 0, months: 0, days: 0, seconds: 0 };
-  let inTime = false;
-  let any = false;
-  let rest = text.slice(1);
-  while (rest !== "" && !/^[\s/]/.test(rest)) {
-    if (rest.startsWith("T")) {
-      inTime = true;
-      rest = rest.slice(1);
-      continue;
-    }
-    const part = /^([+-]?\d+)([YMWDHS])/.exec(rest);
-    if (part === null) return undefined;
-    const amount = Number(part[1]);
-    if (part[2] === "Y") sum.years = amount;
-    else if (part[2] === "M" && !inTime) sum.months = amount;
-    else if (part[2] === "M") sum.seconds += amount * 60;
-    else if (part[2] === "W") sum.days += amount * 7;
-    else if (part[2] === "D") sum.days += amount;
-    else if (part[2] === "H") sum.seconds += amount * 3600;
-    else sum.seconds += amount;
-    any = true;
-    rest = rest.slice(part[0].length);
-  }
-  return any ? sum : undefined;
+  const [, date, time = ""] = ISO_DURATION.exec(text) ?? [];
+  if (date === undefined || date + time === "") return undefined;
+
+  const count = (parts: string, unit: string): number =>
+    [...parts.matchAll(/([+-]?\d+)(\D)/g)].reduce((sum, part) => sum + (part[2] === unit ? Number(part[1]) : 0), 0);
+  const all = date + time;
+  return {
+    years: count(all, "Y"),
+    months: count(date, "M"),
+    days: count(all, "W") * 7 + count(all, "D"),
+    seconds: count(all, "H") * 3600 + count(time, "M") * 60 + count(all, "S"),
+  };
 }
 
 /** Nominal lengths, for durations without a start date. */
 const YEAR_SECONDS = 365 * 86_400;
 const MONTH_SECONDS = 30 * 86_400;
 
+function nominalMs(duration: CalendarDuration | undefined): number | undefined {
+  if (duration === undefined) return undefined;
+  const { years, months, days, seconds } = duration;
+  return (years * YEAR_SECONDS + months * MONTH_SECONDS + days * 86_400 + seconds) * 1000;
+}
+
 /** An interval, timeout or delay in milliseconds, 0 when absent or not valid, at most MAX_INTERVAL_MS. */
 export function parseIntervalMs(text: string | undefined): number {
   if (text === undefined) return 0;
-  let result: number | undefined;
-  if (text.startsWith("P")) {
-    const parts = parseIsoDuration(text);
-    if (parts !== undefined) {
-      const seconds = parts.years * YEAR_SECONDS + parts.months * MONTH_SECONDS + parts.days * 86_400 + parts.seconds;
-      result = seconds * 1000;
-    }
-  } else {
-    result = parseMilliseconds(text);
-  }
-  if (result === undefined || result < 0) return 0;
-  return Math.min(result, MAX_INTERVAL_MS);
+  const milliseconds = text.startsWith("P") ? nominalMs(parseIsoDuration(text)) : parseMilliseconds(text);
+  return Math.min(Math.max(milliseconds ?? 0, 0), MAX_INTERVAL_MS);
 }
 
 /** An interval as Pacemaker's tools write it: 0s, 1m30s, 1d2h, 1.500s, 250ms. */
@@ -108,9 +95,7 @@ export function formatInterval(milliseconds: number): string {
 
 /** Rounds to whole seconds, but never a positive value to 0. */
 export function millisecondsToSeconds(milliseconds: number): number {
-  if (milliseconds === 0) return 0;
-  if (milliseconds < 1000) return 1;
-  return Math.floor(milliseconds / 1000) + (milliseconds % 1000 >= 500 ? 1 : 0);
+  return milliseconds > 0 ? Math.max(1, Math.round(milliseconds / 1000)) : 0;
 }
 
 /** "14 min", "2 h", "45 s". */

@@ -8,7 +8,7 @@ import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../nearest.ts";
 import { CALENDAR_RANGE, COUNT, INSTANT, type ValueKind } from "../validate/values.ts";
-import { parseRange } from "./rule.ts";
+import { parseRange } from "./rule-dates.ts";
 
 const COMPARISONS = ["lt", "gt", "lte", "gte", "eq", "ne"];
 const PRESENCE = ["defined", "not_defined"];

@@ -54,24 +54,20 @@ function numberAt(text: string, position: number): string | undefined {
 
 /** Natural, case-insensitive order: node2 comes before node10. */
 export function compareNames(one: string, other: string): number {
-  let i = 0;
-  let j = 0;
-  while (i < one.length && j < other.length) {
-    const left = numberAt(one, i);
-    const right = numberAt(other, j);
-    if (left !== undefined && right !== undefined) {
-      const difference = Number(left) - Number(right) || left.length - right.length;
-      if (difference !== 0) return difference < 0 ? -1 : 1;
-      i += left.length;
-      j += right.length;
-      continue;
-    }
-    const order = compareText(one.charAt(i).toLowerCase(), other.charAt(j).toLowerCase());
-    if (order !== 0) return order;
-    i += 1;
-    j += 1;
+  let at = 0;
+  while (at < one.length && at < other.length) {
+    const leftNumber = numberAt(one, at);
+    const rightNumber = leftNumber && numberAt(other, at);
+    const areNumbers = leftNumber !== undefined && rightNumber !== undefined;
+    const order = areNumbers
+      ? Number(leftNumber) - Number(rightNumber) ||
+        leftNumber.length - rightNumber.length ||
+        compareText(leftNumber, rightNumber)
+      : compareText(one.charAt(at).toLowerCase(), other.charAt(at).toLowerCase());
+    if (order !== 0) return Math.sign(order);
+    at += areNumbers ? leftNumber.length : 1;
   }
-  return i < one.length ? 1 : j < other.length ? -1 : 0;
+  return Math.sign(one.length - other.length);
 }
 
 /** The parts of a leading dotted number. The rest is ignored; no number means version 0. */

@@ -21,7 +21,7 @@ let replies: FromPlanner[] = [];
 
 function planInPieces(cib: Element, nowEpochSeconds: number): FromPlanner[] {
   const { graph, problems, tookMs = 0 } = timedSchedule(cib, optionsAt(nowEpochSeconds));
-  const { never: _, synapses: all, ...rest } = graph;
+  const { synapses: all, ...rest } = graph;
   const synapses = [...all];
   const pieces: FromPlanner[] = [];
   while (synapses.length > SYNAPSES_AT_ONCE)

@@ -31,7 +31,7 @@ export async function agentMetadata(name: string, context: ToolContext): Promise
     let text: string | undefined;
     if (provider !== undefined && ocfType !== undefined) text = await ocfMetadata(provider, ocfType, context);
     else if (standard === undefined || type === undefined)
-      throw new ToolError("noSuchObject", `'${name}' is not a valid agent specification`);
+      throw new ToolError("noSuchObject", `'${name}' does not name an agent. Write CLASS[:PROVIDER]:AGENT.`);
     else text = standard === "stonith" ? await deviceMetadata(type, context) : serviceMetadata(standard, type);
     if (text?.includes("<resource-agent")) return text;
   } catch (error) {

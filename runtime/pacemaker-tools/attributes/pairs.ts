@@ -38,7 +38,7 @@ export interface Pair {
 export function requireNode(cib: Element, name: string): AnyNode {
   const listed = findNode(cib, name);
   const node = "refused" in listed ? findAnyNode(cib, name) : listed;
-  if ("refused" in node) throw new ToolError("noSuchObject", `Could not map name=${name} to a UUID`);
+  if ("refused" in node) throw new ToolError("noSuchObject", `The cluster has no node ${name}.`);
   return node;
 }
 

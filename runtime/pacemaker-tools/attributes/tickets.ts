@@ -42,7 +42,7 @@ function formatValue(key: string, value: string): string {
 /** booth parses what follows the heading. */
 export function formatStates(cib: Element, name: string | undefined): string {
   const found = name === undefined ? elementAt(cib, TICKETS) : ticketState(cib, name);
-  if (found === undefined) throw new ToolError("noSuchObject", "Could not query ticket XML: No such device or address");
+  if (found === undefined) throw new ToolError("noSuchObject", "The status has no such ticket.");
   return `State XML:\n\n${formatXml(found, { indent: "  " })}`;
 }
 
@@ -51,8 +51,7 @@ export function formatConstraints(cib: Element, name: string | undefined): strin
     ({ attributes }) => name === undefined || attributes["ticket"] === name,
   );
   const [first] = found;
-  if (first === undefined)
-    throw new ToolError("noSuchObject", "Could not show ticket constraints: No such device or address");
+  if (first === undefined) throw new ToolError("noSuchObject", "No constraint depends on such a ticket.");
   const root = found.length === 1 ? first : element("xpath-query", {}, found);
   return `Constraints XML:\n\n${formatXml(root, { indent: "  " })}`;
 }

@@ -65,7 +65,7 @@ function addressedPairs(target: OptionTarget, { scope, name, set, id, byAgent }:
   if (new Set(pairs.map((pair) => pair.name)).size === pairs.length) return pairs;
   const lines = pairs.map((pair) => `  Value: ${pair.value} \t(id=${pair.id})`);
   const remedy = "Nothing was changed. Choose one with --id or --set-name.";
-  throw new ToolError("multiple", [`Multiple attributes match name=${name}`, ...lines, remedy].join("\n"));
+  throw new ToolError("multiple", [`The attribute ${name} is set more than once.`, ...lines, remedy].join("\n"));
 }
 
 function hasRule(set: Element): boolean {

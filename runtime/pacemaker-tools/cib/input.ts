@@ -37,6 +37,6 @@ export async function readXml(
     if (error instanceof ToolError) throw new ToolError(unreadable, error.message);
     if (!(error instanceof XmlError)) throw error;
     const name = "text" in source || source.file === "-" ? "the input" : source.file;
-    throw new ToolError(malformed, `Couldn't parse ${name}: ${error.message}`);
+    throw new ToolError(malformed, `${name} is not valid XML: ${error.message}`);
   }
 }

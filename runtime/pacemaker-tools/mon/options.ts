@@ -112,7 +112,7 @@ export function selectionOf(options: MonOptions): Selection {
     else if (name === "exclude") exclude(sections, value);
     else if (name === "hide-headers") exclude(sections, "summary");
     else if (name === "fence-history") {
-      if (!/^[0-3]?$/.test(value)) throw new ToolError("usage", "Fence history must be 0-3");
+      if (!/^[0-3]?$/.test(value)) throw new ToolError("usage", "--fence-history takes a level from 0 to 3.");
       if (value === "0") exclude(sections, "fencing");
       else include(selection, value === "1" ? "fencing-failed,fencing-pending" : "fencing", defaults);
     }

@@ -1,23 +1,20 @@
 // Assembles the sections of crm_mon's output.
 
 import { attributeElements, attributeSection } from "../../compat/status/attributes.ts";
-import {
-  banElements,
-  banSection,
-  ticketElements,
-  ticketSection,
-  unpackShownConstraints,
-} from "../../compat/status/constraints.ts";
-import { failureElements, failureSection, historyElements, historySection } from "../../compat/status/history.ts";
+import { findNode } from "../../compat/status/conditions.ts";
+import { banElements, banSection, ticketElements, ticketSection } from "../../compat/status/constraints.ts";
+import { failureElements, failureSection } from "../../compat/status/failures.ts";
+import { historyElements, historySection } from "../../compat/status/history.ts";
 import { nodeSection, nodesElement } from "../../compat/status/nodes.ts";
 import { outlineLines } from "../../compat/status/outline.ts";
 import { resourceSection } from "../../compat/status/resource-text.ts";
 import { resourceListElements } from "../../compat/status/resource-xml.ts";
+import { findResource, shownId } from "../../compat/status/resources.ts";
 import { managementWarning, summaryElements, summarySection } from "../../compat/status/summary.ts";
-import { listedResources, shownId, type View, viewOf } from "../../compat/status/view.ts";
+import { listedResources, type View, viewOf } from "../../compat/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
-import { findNode, findResource } from "../../services/scheduler/state/tree.ts";
+import { tagsOf } from "../../model/edits/tag.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import { fenceElements, fenceSections } from "./fence-history.ts";
 import { isXml, type MonOptions, type Section, type Selection } from "./options.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -26,28 +23,27 @@ function nodesNamed(cluster: Cluster, name: string | undefined): Set<string> | u
   if (name === undefined || name === "*") return undefined;
   const node = findNode(cluster, name);
   // A tag refers to a node by its id.
-  const tagged = cluster.tags.get(name)?.map((id) => cluster.nodeById.get(id.toLowerCase())?.name ?? id);
+  const tagged = tagsOf(cluster.definitions.cib)
+    .get(name)
+    ?.map((id) => cluster.nodes.find((other) => other.id === id)?.name ?? id);
   return new Set((node === undefined ? (tagged ?? []) : [node.name]).map((one) => one.toLowerCase()));
 }
 
 function resourcesNamed(cluster: Cluster, id: string | undefined): Set<string> | undefined {
   if (id === undefined || id === "*") return undefined;
-  const resource = findResource(cluster, id) ?? findResource(cluster, `${id}:0`);
-  if (resource === undefined) return new Set(cluster.tags.get(id));
+  const resource = findResource(cluster, id);
+  if (resource === undefined) return new Set(tagsOf(cluster.definitions.cib).get(id));
   return new Set([id.includes(":") ? resource.id : shownId(resource)]);
 }
 
-/** Called after the summary is made, whose counts do not include the effect of lost tickets. */
-function addConstraints({ cluster }: View, { sections }: Selection): void {
-  if (sections.has("bans") || sections.has("tickets")) unpackShownConstraints(cluster);
-}
-
-function viewFor({ cluster }: Snapshot, options: MonOptions): View {
+function viewFor({ cluster, visibleAttributes }: Snapshot, options: MonOptions, { sections }: Selection): View {
   return viewOf(cluster, {
     inactive: options.has("inactive") || isXml(options),
     detail: options.has("show-detail"),
     brief: options.has("brief"),
     byNode: options.has("group-by-node"),
+    lostTickets: sections.has("bans") || sections.has("tickets"),
+    visibleAttributes,
     nodes: nodesNamed(cluster, options.get("node")),
     resources: resourcesNamed(cluster, options.get("resource")),
   });
@@ -59,7 +55,7 @@ function ifSelected({ sections }: Selection) {
 }
 
 export function reportText(snapshot: Snapshot, options: MonOptions, selection: Selection): string {
-  const view = viewFor(snapshot, options);
+  const view = viewFor(snapshot, options, selection);
   const { sections, banPrefix } = selection;
   const selected = ifSelected(selection);
   const history = { operations: sections.has("operations"), timing: options.has("timing-details") };
@@ -67,7 +63,6 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
     ...outlineLines(summarySection(view, sections, snapshot.provenance)),
     ...selected(["maint-mode"], () => managementWarning(view.cluster)),
   ];
-  addConstraints(view, selection);
   const fencing = fenceSections(view, snapshot.fenceEvents, selection);
   const lists = [
     ...selected(["nodes"], () => nodeSection(view)),
@@ -87,12 +82,11 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
 }
 
 export function reportElements(snapshot: Snapshot, options: MonOptions, selection: Selection): Element[] {
-  const view = viewFor(snapshot, options);
+  const view = viewFor(snapshot, options, selection);
   const { sections, banPrefix } = selection;
   const selected = ifSelected(selection);
   const history = { operations: sections.has("operations"), timing: true };
   const summary = summaryElements(view, sections, snapshot.provenance);
-  addConstraints(view, selection);
   const hasResources = listedResources(view).length > 0;
   return [
     ...summary,

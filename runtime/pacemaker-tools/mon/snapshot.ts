@@ -13,8 +13,10 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
-import { unpackCluster } from "../../services/scheduler/cluster.ts";
-import type { Cluster } from "../../services/scheduler/state/state.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Values } from "../../services/scheduler/define/definitions.ts";
+import type { Node } from "../../services/scheduler/observe/state.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
 import { withClusterProperties, withFrontEndDeviceTypes } from "../cib/presentation.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -23,6 +25,7 @@ import { fenceEvents } from "../fencing/events.ts";
 export interface Snapshot {
   readonly cluster: Cluster;
   readonly provenance: Provenance;
+  readonly visibleAttributes: (node: Node) => Values;
   /** The newest first. A file has none. */
   readonly fenceEvents: readonly FenceRecord[];
 }
@@ -31,17 +34,17 @@ export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
   if (context.cib.isLive) return liveSnapshot(await (await context.localNode()).report(), context);
   const cib = await context.cib.read();
   if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `The document is a <${cib.name}>, not a <cib>.`);
-  const cluster = unpack(cib, epochMs());
-  return { cluster, provenance: recordedProvenance(cluster), fenceEvents: [] };
+  const cluster = clusterAt(cib, epochMs());
+  return { cluster, provenance: recordedProvenance(cluster), visibleAttributes: withoutRecords, fenceEvents: [] };
 }
 
-function unpack(cib: Element, nowEpochMs: number): Cluster {
+function clusterAt(cib: Element, nowEpochMs: number): Cluster {
   const { nowEpochSeconds } = momentAt(nowEpochMs);
-  const cluster = unpackCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
-  for (const { attributes } of cluster.nodes) {
-    for (const name of attributes.keys()) if (name.startsWith("systole-")) attributes.delete(name);
-  }
-  return cluster;
+  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+}
+
+function withoutRecords({ attributes }: Node): Values {
+  return new Map([...attributes].filter(([name]) => !name.startsWith("systole-")));
 }
 
 export function liveSnapshot(report: StatusReport, { resource }: ToolContext): Snapshot {
@@ -49,18 +52,19 @@ export function liveSnapshot(report: StatusReport, { resource }: ToolContext): S
   const nodes = readNodes(report.cib, report.nodes, { quorumState: report.standing, configuration });
   const cib = withClusterProperties(withMembership(report, nodes), report.cluster);
   // As in cibadmin, agents see the stored names of fence devices.
-  const cluster = unpack(resource === undefined ? withFrontEndDeviceTypes(cib) : cib, report.epochMs);
-  for (const node of cluster.nodes) {
-    for (const [name, value] of node.attributes) node.attributes.set(name, redactedAttribute(name, value));
-    node.attributes.set("#feature-set", cluster.featureSet ?? "");
-  }
+  const cluster = clusterAt(resource === undefined ? withFrontEndDeviceTypes(cib) : cib, report.epochMs);
+  const visibleAttributes = (node: Node): Values =>
+    new Map([
+      ...[...withoutRecords(node)].map(([name, value]) => [name, redactedAttribute(name, value)] as const),
+      ["#feature-set", cib.attributes["crm_feature_set"] ?? ""],
+    ]);
   const releases = nodes.filter(({ state }) => state === "online").map((node) => node.nodeState?.attributes[RELEASE]);
   const provenance = {
     ...recordedProvenance(cluster),
     isMixed: new Set(releases).size > 1,
     change: lastChange(report.cib),
   };
-  return { cluster, provenance, fenceEvents: fenceEvents(report.fencingHistory, report.cib) };
+  return { cluster, provenance, visibleAttributes, fenceEvents: fenceEvents(report.fencingHistory, report.cib) };
 }
 
 const ABSENT = { in_ccm: "false", crmd: "offline", join: "down" };

@@ -44,7 +44,7 @@ export const tool = defineTool({
     const local = await context.localNode();
     if (command === "refresh") return "ok";
     const name = options.get("name");
-    if (!name) throw new ToolError("usage", "Command requires --name argument");
+    if (!name) throw new ToolError("usage", "Name the attribute with --name.");
     const given = options.get("node") || "localhost";
     const node = given === "localhost" || given === "auto" ? local.name : given;
     if (command === "query") {
@@ -76,8 +76,7 @@ async function query(context: ToolContext, name: string, node: string | undefine
     const value = readTransient(cib, local, { id, name: host }, name);
     return value === undefined ? [] : [{ host, value }];
   });
-  if (values.length === 0)
-    throw new ToolError("invalidConfiguration", `Could not query value of ${name}: attribute does not exist`);
+  if (values.length === 0) throw new ToolError("invalidConfiguration", `No node has the attribute ${name}.`);
   const shown =
     wanted === undefined ? values : [values.find(({ host }) => host === wanted) ?? { host: wanted, value: "" }];
   for (const { host, value } of shown) {

@@ -51,7 +51,7 @@ function answer(query: Query, wantedId: string, { name: self, nodes, quorate }: 
       return quorate ? "1" : "0";
     case "name-for-id": {
       const name = wantedId === "0" ? self : nodes.find(({ id }) => `${id}` === wantedId)?.name;
-      if (name === undefined) throw new ToolError("noHost", "Node is not known to cluster");
+      if (name === undefined) throw new ToolError("noHost", "The cluster has no such node.");
       return name;
     }
   }

@@ -61,9 +61,9 @@ const commandOf = (options: ResourceOptions): Command =>
   options.last(...Object.keys(COMMANDS).filter(isCommand)) ?? "list";
 
 function checkUsage(options: ResourceOptions, command: Command): void {
-  if (options.has("expired") && command !== "clear") throw new ToolError("usage", "--expired requires --clear or -U");
+  if (options.has("expired") && command !== "clear") throw new ToolError("usage", "--expired applies only to --clear.");
   if (options.has("class", "provider", "agent", "option") && command !== "validate")
-    throw new ToolError("usage", "--class, --agent, --provider and --option can only be used with --validate");
+    throw new ToolError("usage", "--class, --agent, --provider and --option apply only to --validate.");
   const takesParameters = command === "validate" || command.startsWith("force-");
   const stray = options.positional.find((one) => !takesParameters || !/^[^=]+=/.test(one));
   if (stray !== undefined) throw new ToolError("usage", `Unexpected argument "${stray}".`);

@@ -4,7 +4,7 @@ import { formatXml } from "../../compat/xml.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
-import { dateHolds, missedRange } from "../../model/values/rule.ts";
+import { dateHolds, missedRange } from "../../model/values/rule-dates.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { parseDocument } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
@@ -42,8 +42,7 @@ export const tool = defineTool({
         moment,
       );
       exit = verdict.exit;
-      if (verdict.isUndetermined)
-        context.printError(`Could not determine whether rule ${id} is in effect: ${verdict.text}\n`);
+      if (verdict.isUndetermined) context.printError(`The rule ${id} cannot be evaluated: ${verdict.text}\n`);
       if (options.get("output-as") === "xml")
         context.print(`${formatXml(element("rule-check", { "rule-id": id, rc: `${exitCode(verdict.exit)}` }))}\n`);
       else if (!verdict.isUndetermined) context.print(`Rule ${id} ${verdict.text}\n`);
@@ -55,7 +54,7 @@ export const tool = defineTool({
 function parseMoment(date: string | undefined): Moment {
   if (date === undefined) return momentAt(Date.now(), localZone);
   const nowEpochSeconds = parseInstant(date, localZone);
-  if (nowEpochSeconds === undefined) throw new ToolError("invalidData", `Invalid date specified: '${date}'`);
+  if (nowEpochSeconds === undefined) throw new ToolError("invalidData", `"${date}" is not a date in ISO 8601.`);
   return { nowEpochSeconds, zoneMinutes: localZone };
 }
 
@@ -92,8 +91,7 @@ function checkRule(rule: Element | undefined, moment: Moment): Verdict {
   }
   let changesLater = false;
   const changesAt = () => (changesLater = true);
-  if (dateHolds(expression, { ...moment, resolve: (part) => part, changesAt }))
-    return { exit: "ok", text: "is still in effect" };
+  if (dateHolds(expression, { ...moment, changesAt })) return { exit: "ok", text: "is still in effect" };
   if (changesLater) return NOT_YET;
   const { start, end } = expression.attributes;
   const isValid = [start, end].every((date) => date === undefined || parseInstant(date) !== undefined);

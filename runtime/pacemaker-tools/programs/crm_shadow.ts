@@ -70,7 +70,8 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
   if (command === undefined) throw new ToolError("usage", "Give a command, such as --create NAME. --help lists them.");
   const active = files.env["CIB_shadow"] || undefined;
   const name = QUERIES.some((query) => query === command) ? active : options.get(command);
-  if (name === undefined) throw new ToolError("noSuchObject", "No active shadow configuration defined");
+  if (name === undefined)
+    throw new ToolError("noSuchObject", "No shadow CIB is active. Set CIB_shadow, or create one with --create.");
   if (name.includes("/")) throw new ToolError("usage", `"${name}" is a path. Give the name of a shadow CIB.`);
   const path = shadowPath(name, files.env);
   requireConfirmed(options, name, active, path);

@@ -61,7 +61,7 @@ export const tool = defineTool({
       throw new ToolError("usage", "Give either a query or a change. --help lists them.");
     if (query !== undefined) return show(query, options, context, await context.cib.read());
     const name = options.get("ticket");
-    if (!name) throw new ToolError("usage", "Must supply ticket ID with -t");
+    if (!name) throw new ToolError("usage", "Name a ticket with -t.");
     const changes = options.has("cleanup") ? undefined : changesOf(options);
     const edit = (cib: Element) => edits(cib, name, changes, options.has("force"));
     const mayRevoke = changes === undefined || ("granted" in changes && !isTrue(changes["granted"] ?? undefined));
@@ -78,7 +78,7 @@ function show(query: (typeof QUERIES)[number], options: Given, context: ToolCont
   else if (query === "constraints") context.print(formatConstraints(cib, name));
   else if (query !== "get-attr") context.print(formatTickets(cib, name, query));
   else {
-    if (name === undefined) throw new ToolError("noSuchObject", "Must supply ticket ID with -t");
+    if (name === undefined) throw new ToolError("noSuchObject", "Name a ticket with -t.");
     const attributes = new Map(Object.entries(ticketState(cib, name)?.attributes ?? {}));
     const value = attributes.get(options.get(query) ?? "") ?? options.get("default");
     if (value === undefined) return "noSuchObject";

@@ -34,8 +34,7 @@ export const tool = defineTool({
   supportsXml: () => true,
   run: async (options, context) => {
     const source = options.has("live-check") ? "live" : inputSource(options);
-    if (source === undefined)
-      throw new ToolError("error", "No configuration source specified. Give --live-check or --xml-file.");
+    if (source === undefined) throw new ToolError("error", "No CIB is given. Use --live-check or --xml-file.");
     const cib = source === "live" ? await context.cib.read() : await readXml(context.process(), source, "error");
     if (cib.name !== "cib") throw new ToolError("protocol", `The input is a <${cib.name}>. Give a whole <cib>.`);
     const copy = options.get("save-xml");
@@ -47,8 +46,8 @@ export const tool = defineTool({
     const failures = findings.filter(({ fails }) => fails);
     if (failures.length === 0) return "ok";
     const verdict = failures.some(({ level }) => level === "error")
-      ? "Errors found during check: config not valid"
-      : "Warnings found during check: config may not be valid";
+      ? "The configuration has errors."
+      : "The configuration has warnings.";
     const isHidden = failures.some(({ level }) => verbosity < VERBOSITY[level]);
     const hint = isHidden ? `\n${verbosity === 0 ? "-V" : "-V -V"} may provide more details` : "";
     throw new ToolError("invalidConfiguration", `${verdict}${hint}`);

@@ -20,7 +20,7 @@ export const tool = defineTool({
     const date = options.get("date");
     if (date === undefined) throw new ToolError("usage", "Give a --date.");
     const epochSeconds = parseInstant(date, localZone);
-    if (epochSeconds === undefined) throw new ToolError("invalidParameter", `Invalid date/time specified: ${date}`);
+    if (epochSeconds === undefined) throw new ToolError("invalidParameter", `"${date}" is not a date in ISO 8601.`);
     context.print(`Date: ${options.has("epoch") ? epochSeconds : formatInstant(epochSeconds)}\n`);
     return "ok";
   },

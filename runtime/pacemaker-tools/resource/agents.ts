@@ -27,7 +27,7 @@ export const providers: Handler = async (call) =>
 export const alternatives: Handler = async (call) => {
   const type = call.options.get("list-ocf-alternatives") ?? "";
   const names = await listAlternatives(type, call.context);
-  if (names.length === 0) throw failure("noSuchObject", `No OCF providers found for ${type}`);
+  if (names.length === 0) throw failure("noSuchObject", `No OCF provider has the agent ${type}.`);
   return printList(call, names, ["providers", "provider"], { for: type });
 };
 

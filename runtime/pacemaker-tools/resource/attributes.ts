@@ -5,19 +5,14 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
-import {
-  type ConfiguredResource,
-  hasParameterRules,
-  isResource,
-  readParameters,
-  readResource,
-} from "../../model/cib/resources.ts";
+import { type ConfiguredResource, hasParameterRules, readParameters, readResource } from "../../model/cib/resources.ts";
 import { setOption } from "../../model/edits/options.ts";
 import { idMaker, plan, type ResourcePlace, resourcePlaces, stepTo } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
 import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
+import { idOf, ownersOf, withClone } from "./owners.ts";
 
 type SetKind = "instance_attributes" | "meta_attributes" | "utilization";
 
@@ -34,8 +29,6 @@ interface Step {
   readonly edits: readonly CibEdit[];
   readonly lines: readonly string[];
 }
-
-const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
 function selectorOf({ options }: ResourceCall, name = ""): Selector {
   const chosen = options.last("meta", "utilization");
@@ -65,10 +58,8 @@ async function effectiveValues(cib: Element, call: ResourceCall, kind: SetKind):
   if (kind === "utilization") return valuesOf(resource.config, kind, configuration.input);
   if (!hasParameterRules(resource, configuration.input.resolve)) return readParameters(resource, configuration.input);
   // Rules are evaluated for the node that runs it.
-  const { findInstance, nodesOf, unpack } = await import("./state.ts");
-  const instance = findInstance(unpack(cib), call.resourceId());
-  const [node, ...others] = instance === undefined ? [] : nodesOf(instance);
-  const nodeAttributes = others.length === 0 ? node?.attributes : undefined;
+  const { onlyNodeOf } = await import("./state.ts");
+  const nodeAttributes = onlyNodeOf(cib, call.resourceId())?.attributes;
   return readParameters(resource, { ...configuration.input, nodeAttributes });
 }
 
@@ -86,34 +77,7 @@ function onlyPair(place: ResourcePlace, selector: Selector) {
   const pairs = pairsOf(place, selector);
   if (pairs.length <= 1) return pairs[0];
   const ids = pairs.map(({ pair }) => idOf(pair)).join(", ");
-  throw failure("multiple", `Multiple attributes match name=${selector.name}: ${ids}. Choose one with --nvpair.`);
-}
-
-/** The resources whose meta attribute takes effect for the named one: a clone for its child, and the members of a group that have their own. */
-function ownersOf(
-  cib: Element,
-  place: ResourcePlace,
-  selector: Selector,
-  verb: string,
-  lines: string[],
-): ResourcePlace[] {
-  const placeOf = (one: Element): ResourcePlace => resourcePlaces(cib).get(idOf(one)) ?? place;
-  const has = (one: ResourcePlace): boolean => pairsOf(one, selector).length > 0;
-  const membersOf = (one: ResourcePlace): ResourcePlace[] => one.element.children.filter(isResource).map(placeOf);
-  const isClone = ({ name }: Element): boolean => name === "clone" || name === "master";
-  const [id, parent, { name }] = [idOf(place.element), place.parents.at(-1), selector];
-  if (parent !== undefined && isClone(parent)) {
-    if (has(place)) return [place];
-    lines.push(`Performing ${verb} of '${name}' on '${idOf(parent)}', the parent of '${id}'`);
-    return [placeOf(parent)];
-  }
-  if (!isClone(place.element)) return [...membersOf(place).filter(has), place];
-  const child = membersOf(place).find((one) => one.element.name === "primitive" && has(one));
-  if (child === undefined) return [place];
-  lines.push(
-    `A value for '${name}' already exists in child '${idOf(child.element)}', performing ${verb} on that instead of '${id}'`,
-  );
-  return [child];
+  throw failure("multiple", `'${selector.name}' is set more than once: ${ids}. Choose one with --nvpair.`);
 }
 
 /** Applies `step` to each owner in one change, and reports once that is committed. */
@@ -131,7 +95,9 @@ async function changeOwners(
       const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
       const isExact = call.options.has("force") || selector.kind !== "meta_attributes";
       const owners = places.flatMap((place) => {
-        const found = isExact ? [place] : ownersOf(cib, place, selector, verb, lines);
+        if (isExact) return [place];
+        const { places: found, notes } = ownersOf(cib, place, (owner) => pairsOf(owner, selector).length > 0);
+        lines.push(...notes);
         return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
       });
       const steps = [...new Set(owners)].map((owner) => step(cib, owner));
@@ -152,24 +118,25 @@ export const set: Handler = async (call) => {
   const { options, context } = call;
   const selector = selectorOf(call, options.get("set-parameter"));
   const value = options.get("parameter-value") ?? "";
-  if (value === "") throw new ToolError("usage", "You need to supply a value with the -v option");
+  if (value === "") throw new ToolError("usage", "--set-parameter needs a value. Give it with -v.");
   const follows = options.has("recursive") && selector.kind === "meta_attributes";
   const dependents = follows ? (await import("./constraints.ts")).dependentsOf(await context.cib.read(), call) : [];
   const step = (cib: Element, owner: ResourcePlace): Step => {
-    if (selector.kind === "instance_attributes" && !options.has("force")) refuseMetaName(cib, owner, selector);
+    if (selector.kind === "instance_attributes" && !options.has("force")) refuseMetaName(cib, owner, selector.name);
     const found = setPair(cib, owner, selector, value);
     return context.resource === undefined ? found : { ...found, edits: agentEdits(cib, owner, selector, value, found) };
   };
   return changeOwners(call, selector, "update", step, dependents);
 };
 
-/** A forgotten --meta would change a parameter, and so restart the resource. */
-function refuseMetaName(cib: Element, owner: ResourcePlace, selector: Selector): void {
-  const top = resourcePlaces(cib).get(idOf(owner.parents[0] ?? owner.element)) ?? owner;
-  const [found] = pairsOf(top, { ...selector, kind: "meta_attributes" });
-  if (found === undefined) return;
-  const text = `There is already a meta attribute for '${idOf(top.element)}' called '${selector.name}' (id=${idOf(found.pair)}). Add --meta to change it, or --force to set a parameter of that name.`;
-  throw failure("multiple", text);
+/** A parameter with the name of a meta attribute is nearly always a forgotten --meta. */
+function refuseMetaName(cib: Element, place: ResourcePlace, name: string): void {
+  for (const owner of withClone(cib, place)) {
+    const [found] = pairsOf(owner, { kind: "meta_attributes", name, setId: undefined, pairId: undefined });
+    if (found === undefined) continue;
+    const problem = `'${name}' is a meta attribute of '${idOf(owner.element)}' (id=${idOf(found.pair)}).`;
+    throw failure("multiple", `${problem} Add --meta to change it, or --force to set a parameter of that name.`);
+  }
 }
 
 function setPair(cib: Element, owner: ResourcePlace, selector: Selector, value: string): Step {

@@ -110,7 +110,7 @@ export class ResourceCall {
   /** An agent may leave out its own resource. */
   resourceId(): string {
     const id = this.options.get("resource") ?? this.context.resource;
-    if (id === undefined) throw new ToolError("usage", "Must supply a resource id with -r");
+    if (id === undefined) throw new ToolError("usage", "Name a resource with -r.");
     return id;
   }
 
@@ -124,7 +124,10 @@ export class ResourceCall {
   wholeResourceId(cib: Element): string {
     const { id = "" } = this.place(cib).element.attributes;
     if (id === this.resourceId() || this.context.resource !== undefined) return id;
-    throw failure("invalidParameter", `Cannot operate on clone resource instance '${this.resourceId()}'`);
+    throw failure(
+      "invalidParameter",
+      `'${this.resourceId()}' is a single instance, and the command would affect all. Use '${id}'.`,
+    );
   }
 
   /** The name of --node as the CIB spells it. */
@@ -138,7 +141,7 @@ export class ResourceCall {
 
   requiredNode(cib: Element): string {
     const name = this.node(cib);
-    if (name === undefined) throw new ToolError("usage", "Must supply a node name with -N");
+    if (name === undefined) throw new ToolError("usage", "Name a node with -N.");
     return name;
   }
 

@@ -2,19 +2,19 @@
 
 import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
 import { type Session, sendRequest } from "../../client/session.ts";
+import { findNode } from "../../compat/status/conditions.ts";
+import { type Resource, rootOf, shownId } from "../../compat/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { historiesOf } from "../../model/status/history.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
 import { isDown } from "../../services/controller/status/node-states.ts";
-import type { Resource } from "../../services/scheduler/state/state.ts";
-import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
 import { failure, type Handler, type ResourceCall } from "./call.ts";
 import { type Failure, failedOperations, failureAttributes, nodeStates, operationKey } from "./fail-counts.ts";
 import { obstaclesOf } from "./queries.ts";
-import { primitivesOf, requireInstance, unpack } from "./state.ts";
+import { clusterOf, primitivesOf, requireResource } from "./state.ts";
 
 const LEVEL_OF_OPERATION = 5;
 /** Within what the node accepts from one connection. */
@@ -41,8 +41,9 @@ async function readScope(call: ResourceCall): Promise<{ cib: Element; scope: Cle
     throw failure("noQuorum", "Nothing was cleaned up: this node has no quorum.");
   const cib = await context.cib.read();
   const id = options.get("resource");
-  const named = id === undefined ? undefined : requireInstance(unpack(cib), id);
-  const resource = named === undefined || options.has("force") ? named : topResource(named);
+  const cluster = id === undefined ? undefined : clusterOf(cib);
+  const named = cluster && requireResource(cluster, call.resourceId());
+  const resource = cluster && named && !options.has("force") ? rootOf(cluster, named) : named;
   const operation = operationKey(options.get("operation"), options.get("interval"));
   return { cib, scope: { resource, node: call.node(cib), operation } };
 }
@@ -51,12 +52,9 @@ function nodesIn(cib: Element, { node }: CleanupScope): string[] {
   return node === undefined ? nodeStates(cib).map(({ attributes }) => attributes["uname"] ?? "") : [node];
 }
 
-/** The instances of an anonymous clone share a history. */
-const historyName = ({ id, unique }: Resource): string => (unique ? id : baseId(id));
-
 /** Each resource with a failure in the scope, for each node. */
 export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
-  const wanted = scope.resource && new Set(primitivesOf(scope.resource).map(historyName));
+  const wanted = scope.resource && new Set(primitivesOf(scope.resource).map(shownId));
   const isWanted = ({ resource }: Failure) =>
     wanted === undefined || wanted.has(resource) || wanted.has(baseId(resource));
   const isOfOperation = ({ operation }: Failure) => scope.operation === undefined || operation === scope.operation;
@@ -99,7 +97,8 @@ function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: 
   else {
     const ids = primitivesOf(resource).map(({ id }) => id);
     call.inform(ids.flatMap((id) => nodes.map((name) => `Cleaned up ${id} on ${name}`)));
-    call.inform(obstaclesOf(resource, findNode(resource.cluster, node)).lines);
+    const cluster = clusterOf(cib);
+    call.inform(obstaclesOf(cluster, resource, findNode(cluster, node)).lines);
   }
   return "ok";
 }
@@ -133,6 +132,6 @@ export const cleanup: Handler = async (call) => {
 export const refresh: Handler = async (call) => {
   const session = await call.liveSession("refresh");
   const { cib, scope } = await readScope(call);
-  await send(call, session, [given({ resource: scope.resource && historyName(scope.resource), node: scope.node })]);
+  await send(call, session, [given({ resource: scope.resource && shownId(scope.resource), node: scope.node })]);
   return report(call, cib, scope);
 };

@@ -24,7 +24,7 @@ export const wait: Handler = async (call) => {
     ? await awaitIdle(await call.liveSession("wait"), timeoutMs)
     : plannedWork(await cib.read(), Date.now());
   if (work.length === 0) return "ok";
-  throw failure("timeout", ["Pending actions:", ...work.map((one) => `\t${one}`)].join("\n"));
+  throw failure("timeout", ["The cluster has not finished:", ...work.map((one) => `\t${one}`)].join("\n"));
 };
 
 /** With `node`, only the instance there. */
@@ -45,7 +45,7 @@ export const restart: Handler = async (call) => {
   const [id, node] = [call.wholeResourceId(cib), call.node(cib)];
   if (!whereabouts(cib, id).active.some((name) => name === (node ?? name))) {
     const where = node === undefined ? "anywhere" : `on ${node}`;
-    throw failure("noSuchObject", `${id} is not running ${where} and so cannot be restarted`);
+    throw failure("noSuchObject", `Not restarted: ${id} does not run ${where}.`);
   }
   const moment = new Date().toISOString();
   const change = new Change(session, {
@@ -71,7 +71,8 @@ export const remove: Handler = async (call) => {
   await call.context.cib.change((cib) => {
     const id = call.wholeResourceId(cib);
     const { element, path } = call.place(cib);
-    if (type === undefined) throw failure("noSuchObject", "You need to specify a resource type with -t");
+    if (type === undefined)
+      throw failure("noSuchObject", "--delete needs the kind of the resource, such as -t primitive.");
     if (type !== element.name)
       throw new ToolError("noSuchObject", `'${id}' is a ${element.name}, not a ${type}. Nothing was deleted.`);
     return plan([{ edit: "delete", path }], `delete ${id}`);

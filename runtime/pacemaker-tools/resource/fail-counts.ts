@@ -1,7 +1,7 @@
 // Reads the fail counts and failed operations of a node from the status section.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { historiesOf } from "../../model/status/history.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { DURATION } from "../../model/validate/values.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { sameText } from "../../model/values/text.ts";

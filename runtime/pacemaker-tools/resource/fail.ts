@@ -1,6 +1,8 @@
 // crm_resource --fail: records a failure that something else has noticed, so that the cluster recovers the resource.
 
 import { randomUUID } from "node:crypto";
+import { findNode, isOnline } from "../../compat/status/conditions.ts";
+import { runningOn } from "../../compat/status/resources.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -8,10 +10,9 @@ import { plan } from "../../model/edits/plan.ts";
 import { addScores, formatScore, parseScore } from "../../model/values/score.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../services/attributes/edits.ts";
 import { historyOf } from "../../services/controller/status/history.ts";
-import { Variant } from "../../services/scheduler/state/state.ts";
-import { findNode } from "../../services/scheduler/state/tree.ts";
+import { factOn } from "../../services/scheduler/observe/queries.ts";
 import { failure, type Handler } from "./call.ts";
-import { requireInstance, unpack } from "./state.ts";
+import { clusterOf, requireResource } from "./state.ts";
 
 /** Pacemaker's name for a failure that no monitor has found. */
 const OPERATION = "asyncmon";
@@ -20,14 +21,16 @@ export const fail: Handler = async (call) => {
   await call.liveSession("fail");
   const id = call.resourceId();
   await call.context.cib.change((cib) => {
-    const cluster = unpack(cib);
-    if (requireInstance(cluster, id).variant !== Variant.Primitive)
-      throw failure("invalidParameter", "Only primitive resources are supported");
+    const cluster = clusterOf(cib);
+    if (requireResource(cluster, id).instance === undefined)
+      throw failure("invalidParameter", `${id} is not a primitive. Name the member that has failed.`);
     const node = findNode(cluster, call.requiredNode(cib));
-    const instance = node?.running.find((one) => one.id === id || baseId(one.id) === id);
-    if (node?.online !== true || instance === undefined)
+    const running = node !== undefined && isOnline(node) ? runningOn(cluster, node) : [];
+    const instance = running.find((resource) => resource.id === id || baseId(resource.id) === id)?.instance;
+    const fact = node && instance && factOn(instance, node);
+    if (node === undefined || fact === undefined)
       throw failure("notRunning", `${id} is not running on ${call.requiredNode(cib)}`);
-    const edits = failureEdits(cib, node, instance.historyId ?? instance.id, Math.floor(Date.now() / 1_000));
+    const edits = failureEdits(cib, node, fact.historyId, Math.floor(Date.now() / 1_000));
     return plan(edits, `fail ${id} on ${node.name}`);
   });
   return "ok";

@@ -11,27 +11,26 @@ import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { failuresIn, failureText } from "../../client/wait/failures.ts";
 import { awaitIdle } from "../../client/wait/idle.ts";
 import { Snapshot } from "../../client/wait/snapshot.ts";
+import { findNode } from "../../compat/status/conditions.ts";
+import { shownId } from "../../compat/status/resources.ts";
 import { resultName } from "../../compat/status/results.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-
 import { baseId } from "../../model/cib/resources.ts";
-import { parseIntervalMs } from "../../model/values/duration.ts";
 import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { bundledManifest, checkUse } from "../../plugin-host/describing.ts";
 import { callDirectly } from "../../plugin-host/installed-agents.ts";
 import type { AgentCall } from "../../services/calls.ts";
-import { operationConfig, operationMeta } from "../../services/scheduler/action/operation-meta.ts";
-import { parametersOf } from "../../services/scheduler/state/attributes.ts";
-import { type Resource, Variant } from "../../services/scheduler/state/state.ts";
-import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
+import { operationOf } from "../../services/scheduler/define/operations.ts";
+import { parametersOf } from "../../services/scheduler/define/parameters.ts";
+import type { Instance } from "../../services/scheduler/observe/state.ts";
 import { OWN_PROVIDER } from "../agents/lists.ts";
 import { directoriesFor } from "../agents/metadata.ts";
 import { optionalSession } from "../agents/plugins.ts";
 import { ToolError } from "../exit-codes.ts";
 import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
-import { requireInstance, unpack } from "./state.ts";
+import { clusterOf, requireResource } from "./state.ts";
 
 type Action = "validate" | "force-start" | "force-stop" | "force-check";
 type Subject = Pick<AgentCall, "resource" | "parameters" | "meta" | "timeoutMs">;
@@ -59,23 +58,26 @@ function pairsOf(texts: readonly string[]): Record<string, string> {
   );
 }
 
-async function configured(call: ResourceCall, action: Action): Promise<{ subject: Subject; instance: Resource }> {
-  const cluster = unpack(await call.context.cib.read());
-  const named = requireInstance(cluster, call.resourceId());
-  const instance = named.variant === Variant.Clone ? named.children[0] : named;
-  if (instance?.variant !== Variant.Primitive)
-    throw failure("unimplemented", `Sorry, the ${action} option doesn't support group resources`);
-  if (instance.fenceDevice)
-    throw failure("unimplemented", `Sorry, the ${action} option doesn't support stonith resources`);
+async function configured(call: ResourceCall, action: Action): Promise<{ subject: Subject; instance: Instance }> {
+  const cluster = clusterOf(await call.context.cib.read());
+  const named = requireResource(cluster, call.resourceId());
+  const resource = named.definition.kind === "clone" ? named.children[0] : named;
+  if (resource?.instance === undefined)
+    throw failure("unimplemented", `--${action} runs one agent, and ${named.id} has several. Name one of its members.`);
+  const { instance } = resource;
+  const { primitive } = instance;
+  if (primitive.isFenceDevice)
+    throw failure("unimplemented", `--${action} does not apply to the fence device ${named.id}. Use stonith_admin.`);
+
   const node = findNode(cluster, (await optionalSession(call.context))?.hello.node);
   const task = action === "validate" ? "validate-all" : VERBS[action];
-  const operation = operationMeta(cluster, instance, node, task, 0, operationConfig(instance, task, 0));
-  const meta = [...instance.meta, ...operation].map(([name, value]) => [name.replaceAll("-", "_"), value]);
-  const { id, unique, resourceClass = "", provider, type = "" } = instance;
-  const timeoutMs = call.timeoutMs() ?? (parseIntervalMs(operation.get("timeout")) || DEFAULT_TIMEOUT_MS);
+  const operation = operationOf(cluster.definitions, primitive, task, 0, node);
+  const meta = [...primitive.meta, ...operation.meta].map(([name, value]) => [name.replaceAll("-", "_"), value]);
+  const { class: kind, provider, type } = primitive.agent;
+  const timeoutMs = call.timeoutMs() ?? operation.timeoutMs;
   const subject = {
-    resource: { id: unique ? id : baseId(id), class: resourceClass, type, ...given({ provider }) },
-    parameters: Object.fromEntries(parametersOf(cluster, instance, node)),
+    resource: { id: shownId(resource), class: kind, type, ...given({ provider }) },
+    parameters: Object.fromEntries(parametersOf(cluster.definitions, primitive, node)),
     meta: { ...Object.fromEntries(meta), ...given({ on_node: node?.name }), timeout: `${timeoutMs}` },
     timeoutMs,
   };
@@ -158,7 +160,7 @@ function described(call: ResourceCall): Subject {
   const { options } = call;
   const [kind, provider, type] = [options.get("class"), options.get("provider"), options.get("agent")];
   if (options.has("resource"))
-    throw new ToolError("usage", "--resource cannot be used with --class, --agent, and --provider");
+    throw new ToolError("usage", "Name either a resource, or an agent with --class, --provider and --agent.");
   if (kind === undefined || type === undefined || (kind === "ocf") !== (provider !== undefined))
     throw new ToolError("usage", "Name the agent with --class and --agent, and an OCF agent also with --provider.");
   return {
@@ -214,10 +216,10 @@ export const start: Handler = async (call) => {
   return exit;
 };
 
-async function refuseSecondCopy(session: Session, instance: Resource): Promise<void> {
+async function refuseSecondCopy(session: Session, instance: Instance): Promise<void> {
   const report = await session.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
   const now = new Snapshot(report.cib, statusOfReport(report));
-  const { configId: id } = instance;
+  const { id } = instance.primitive;
   const refuse = (why: string): ToolError => failure("unsafe", `Not started: ${why}, and ${id} must not run twice.`);
   if (report.standing?.primary !== true) throw refuse("this node has no quorum");
   const unclean = now.status.nodes.find(({ state }) => state === "unclean");
@@ -225,14 +227,15 @@ async function refuseSecondCopy(session: Session, instance: Resource): Promise<v
   const isBusy = report.pending?.complete === false || report.pending?.resources.map(baseId).includes(id);
   if (isBusy || now.planned(id).actions.some(({ operation }) => operation !== "notify"))
     throw refuse("the cluster is working on it");
-  const top = topResource(instance);
+  const { definition, pool } = instance.service;
   const elsewhere = [...new Set(now.active(id).map(({ node }) => node))].filter((node) => node !== report.node.name);
-  const room = top.variant === Variant.Clone && !top.unique ? (top.clone?.cloneMax ?? 1) : 1;
+  const room = definition.kind === "clone" && pool?.unique === false ? pool.size : 1;
   if (elsewhere.length >= room) throw refuse(`it is active on ${elsewhere.join(", ")}`);
 }
 
 /** Clears its failures, so that the cluster tries again, on the node that it chooses. */
-async function startByCluster(call: ResourceCall, session: Session, { configId: id, meta }: Resource): Promise<Result> {
+async function startByCluster(call: ResourceCall, session: Session, { primitive }: Instance): Promise<Result> {
+  const { id, meta } = primitive;
   await checkDebugStart(session, id);
   if (meta.get("target-role")?.toLowerCase() === "stopped")
     throw failure(

@@ -1,24 +1,25 @@
 // crm_resource --list, --query-xml and --list-operations, in the formats of crm_mon.
 
+import { agentText, isOnline } from "../../compat/status/conditions.ts";
+import { recordedNodes } from "../../compat/status/history.ts";
 import { outlineLines } from "../../compat/status/outline.ts";
-import { agentOf } from "../../compat/status/resource-state.ts";
-import { primitiveText, resourceItems, resourceSection } from "../../compat/status/resource-text.ts";
+import { primitiveText } from "../../compat/status/primitive-text.ts";
+import { resourceItems, resourceSection } from "../../compat/status/resource-text.ts";
 import { resourceElements, resourceListElements } from "../../compat/status/resource-xml.ts";
+import { findResource, type Resource, shownId, treeOf } from "../../compat/status/resources.ts";
 import { clockText, statusName } from "../../compat/status/results.ts";
-import { shownId, viewOf } from "../../compat/status/view.ts";
+import { viewOf } from "../../compat/status/view.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { historiesOf } from "../../model/status/history.ts";
-import { mergeSort } from "../../services/scheduler/state/merge-sort.ts";
-import type { HistoryOperation } from "../../services/scheduler/state/state.ts";
-import { findNode, findResource, isClone } from "../../services/scheduler/state/tree.ts";
-import { compareAge, readOperation } from "../../services/scheduler/unpack/history-order.ts";
+import { type Entry, entriesOf, historiesOf, STATUS } from "../../model/history/entries.ts";
+import { RESULT } from "../../model/history/verdict.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { cdata, type Handler, parentElement } from "./call.ts";
-import { nodeStates } from "./fail-counts.ts";
-import { requireInstance, unpack } from "./state.ts";
+import { clusterOf, requireResource } from "./state.ts";
 
 const INDENTED = { indent: "  " };
 
@@ -32,13 +33,13 @@ export const list: Handler = async (call) => {
 
 export const queryXml: Handler = async (call) => {
   const cluster = (await readSnapshot(call.context)).cluster;
-  const resource = requireInstance(cluster, call.resourceId());
+  const resource = requireResource(cluster, call.resourceId());
   const isRaw = call.options.last("query-xml", "query-xml-raw") === "query-xml-raw";
-  const written = resourcePlaces(cluster.cib).get(resource.configId)?.element;
+  const written = resourcePlaces(cluster.definitions.cib).get(resource.definition.id)?.element;
   // The merged form lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
-  const config = isMerged ? resource.config : (written ?? resource.config);
-  const isInstance = [resource.parent, resource.parent?.parent].some(isClone);
+  const config = isMerged ? resource.definition.element : (written ?? resource.definition.element);
+  const isInstance = resource.id !== resource.definition.id;
   const number = resource.id.slice(resource.id.lastIndexOf(":") + 1);
   const xml = formatXml(isInstance ? withInstanceNumber(config, number) : config, INDENTED);
   const view = viewOf(cluster, { inactive: false });
@@ -56,44 +57,48 @@ function withInstanceNumber(config: Element, clone: string): Element {
   return mapChildren(withAttributes(config, { clone }), (child) => withInstanceNumber(child, clone));
 }
 
-/** The operations from the last start on; none after a stop. A probe, promotion or demotion can stand for the start. */
-function sinceStart(sorted: readonly HistoryOperation[]): readonly HistoryOperation[] {
-  const stop = sorted.findLastIndex(({ task, status }) => task === "stop" && status === 0);
-  let found = -1;
-  for (const [at, { task, result }] of sorted.entries()) {
-    const lastStop = sorted.slice(0, at).findLastIndex((one) => one.task === "stop" && one.status === 0);
-    if (task === "monitor" && (result === 0 || result === 8) && found <= lastStop) found = at;
-  }
-  const last = (...tasks: string[]) => sorted.findLastIndex(({ task }) => tasks.includes(task));
-  const start = [last("start", "migrate_from"), last("promote", "demote"), found].find((at) => at >= 0) ?? -1;
-  return start < stop ? [] : sorted.slice(Math.max(0, start));
+/** The operations since the resource last became active; none if it is stopped. */
+function sinceStart(entries: readonly Entry[]): readonly Entry[] {
+  const lastStop = entries.findLastIndex(({ operation, status }) => operation === "stop" && status === STATUS.done);
+  const since = entries.slice(lastStop + 1);
+  const last = (...names: string[]) => since.findLastIndex(({ operation }) => names.includes(operation));
+  const found = since.findIndex(
+    ({ operation, result }) => operation === "monitor" && (result === RESULT.ok || result === RESULT.promoted),
+  );
+
+  const start = [last("start", "migrate_from"), last("promote", "demote"), found].find((at) => at >= 0);
+  if (start === undefined) return lastStop < 0 ? entries : [];
+  return since.slice(start);
+}
+
+/** The history of an anonymous clone is shown with its first instance. */
+function ownerOf(cluster: Cluster, history: Element): Resource | undefined {
+  const { id = "" } = history.attributes;
+  const first = baseId(id) === id ? findResource(cluster, id) : undefined;
+  return first ?? treeOf(cluster).subjects.get(history)?.resource ?? findResource(cluster, baseId(id));
 }
 
 export const operations: Handler = async (call) => {
   const { options, context } = call;
   const cib = await context.cib.read();
-  const cluster = unpack(cib);
+  const cluster = clusterOf(cib);
   const [id, name] = [options.get("resource"), call.node(cib)];
-  if (id !== undefined) requireInstance(cluster, id);
+  if (id !== undefined) requireResource(cluster, id);
   const isAll = options.last("list-operations", "list-all-operations") === "list-all-operations";
-  const found = nodeStates(cluster.cib).flatMap((state) => {
-    const node = findNode(cluster, state.attributes["uname"]);
-    if (node === undefined || node.name !== (name ?? node.name)) return [];
-    if (!node.online && !cluster.properties.fencingEnabled) return [];
-    return historiesOf(state).flatMap(({ attributes: { id: owner = "" }, children }) => {
-      if (owner !== (id ?? owner)) return [];
-      const sorted = mergeSort(children.map(readOperation), compareAge);
-      const resource = findResource(cluster, owner);
-      return (isAll ? sorted : sinceStart(sorted)).map((operation) => ({
-        resource,
-        facts: factsOf(operation, node.name),
-      }));
+  const found = recordedNodes(cluster).flatMap((node) => {
+    if (node.name !== (name ?? node.name)) return [];
+    if (!isOnline(node) && !cluster.definitions.properties.fencingEnabled) return [];
+    return historiesOf(node.state).flatMap((history) => {
+      if (id !== undefined && history.attributes["id"] !== id) return [];
+      const entries = entriesOf(history);
+      const resource = ownerOf(cluster, history);
+      return (isAll ? entries : sinceStart(entries)).map((entry) => ({ resource, facts: factsOf(entry, node.name) }));
     });
   });
   const view = viewOf(cluster);
   if (call.isXml) {
     const elements = found.map(({ resource, facts: { changed, exec, ...facts } }) => {
-      const owner = resource && { rsc: shownId(resource), agent: agentOf(resource) };
+      const owner = resource?.instance && { rsc: shownId(resource), agent: agentText(resource.instance.primitive) };
       return element("operation", { ...facts, ...owner, "last-rc-change": changed, "exec-time": exec });
     });
     if (elements.length > 0) call.printElement(element("operations", {}, elements));
@@ -108,14 +113,14 @@ export const operations: Handler = async (call) => {
   return "ok";
 };
 
-function factsOf({ element: { attributes }, id, status = 0, changedAt }: HistoryOperation, node: string) {
+function factsOf({ element: { attributes }, status, epochSeconds }: Entry, node: string) {
   return {
-    op: attributes["operation_key"] ?? id,
+    op: attributes["operation_key"] ?? attributes["id"],
     node,
     call: attributes["call-id"],
     rc: attributes["rc-code"],
     status: statusName(status),
-    changed: changedAt === undefined ? undefined : clockText(changedAt),
-    exec: changedAt === undefined ? undefined : (attributes["exec-time"] ?? "0"),
+    changed: epochSeconds === 0 ? undefined : clockText(epochSeconds),
+    exec: epochSeconds === 0 ? undefined : (attributes["exec-time"] ?? "0"),
   };
 }

@@ -23,7 +23,6 @@ interface Request {
 interface Whereabouts {
   readonly active: readonly string[];
   readonly promoted: readonly string[] | undefined;
-  readonly isClone: boolean;
 }
 
 interface Step {
@@ -39,7 +38,7 @@ function endOfLifetime({ options }: ResourceCall): string | undefined {
   const [duration, epochSeconds] = [parseIsoDuration(text), nowEpochSeconds()];
   const end = duration === undefined ? 0 : addDuration({ epochSeconds, zoneMinutes: 0 }, duration);
   if (end > epochSeconds && parseInstant(formatInstant(end)) === end) return formatInstant(end);
-  throw new ToolError("usage", `Invalid duration specified: ${text}. Give one in ISO 8601, such as PT30M or P1D.`);
+  throw new ToolError("usage", `"${text}" is not a lifetime. Give one in ISO 8601, such as PT30M or P1D.`);
 }
 
 function constraint({ resource: rsc, promoted, until }: Request, node: string, kind: "prefer" | "ban"): CibEdit {
@@ -60,42 +59,38 @@ const lifetimeLines = ({ until }: Request): string[] => (until ? [`Migration wil
 
 function banStep(request: Request, node: string): Step {
   const { resource, promoted } = request;
-  const lines = [
-    ...lifetimeLines(request),
+  // pcs rewrites the first line.
+  const warning = [
     `WARNING: Creating rsc_location constraint 'cli-ban-${resource}-on-${node}' with a score of -INFINITY for resource ${resource} on ${node}.`,
-    `\tThis will prevent ${resource} from ${promoted ? "being promoted" : "running"} on ${node} until the constraint is removed with --clear`,
-    `\tThis will be the case even if ${node} is the last node in the cluster`,
+    `\t${resource} cannot ${promoted ? "be promoted" : "run"} on ${node}, even if no other node is left. To allow it again, use --clear.`,
   ];
-  return { edits: [constraint(request, node, "ban")], lines };
+  return { edits: [constraint(request, node, "ban")], lines: [...lifetimeLines(request), ...warning] };
 }
 
+/** Without a node, a ban applies to the only active instance, or else to the only promoted one. */
 function banCurrent(request: Request, { active, promoted }: Whereabouts): Step {
-  const [node, ...others] = active.length === 1 || promoted === undefined ? active : promoted;
-  if (node !== undefined && others.length === 0) return banStep(request, node);
-  const { resource } = request;
-  const count = `${active.length} locations${promoted === undefined ? "" : ` (promoted in ${promoted.length})`}`;
-  const text = `Resource '${resource}' not moved: active in ${count}.\nTo prevent '${resource}' from running on a specific location, specify a node.`;
-  throw new ToolError("usage", text);
+  const [node] = [active, promoted].find((nodes) => nodes?.length === 1) ?? [];
+  if (node !== undefined) return banStep(request, node);
+  // pcs matches the first sentence.
+  const count = `Resource '${request.resource}' not moved: active in ${active.length} locations.`;
+  throw new ToolError("usage", `${count} Name a node with --node.`);
 }
 
-function moveStep(cib: Element, wanted: Request, node: string, where: Whereabouts, force: boolean): Step {
-  const { resource } = wanted;
-  const isIgnored = wanted.promoted && where.promoted === undefined;
-  const request = isIgnored ? { ...wanted, promoted: false } : wanted;
-  const nodes =
-    where.promoted !== undefined && (request.promoted || where.promoted.length > 0) ? where.promoted : where.active;
-  if (nodes.length > 1 && !where.isClone) throw failure("multiple");
-  const current = nodes.length === 1 ? nodes[0] : undefined;
-  if (current === node && !force) throw failure("exists");
-  const cleared = orThrow(clearEdits(cib, resource, node)).edits.filter((edit) => !isPreference(edit));
-  const banned = force && current !== undefined && current !== node ? banStep(request, current) : undefined;
-  const lines = [
-    ...(isIgnored ? [`Ignoring --promoted option: ${resource} is not promotable`] : []),
-    ...removalLines(cleared),
-    ...lifetimeLines(request),
-    ...(banned?.lines ?? []),
-  ];
-  return { edits: [...cleared, constraint(request, node, "prefer"), ...(banned?.edits ?? [])], lines };
+/** Prefers the node and lifts a ban from it. `bansSource` also bans the node that the resource leaves. */
+function moveStep(cib: Element, wanted: Request, node: string, where: Whereabouts, bansSource: boolean): Step {
+  const request = { ...wanted, promoted: wanted.promoted && where.promoted !== undefined };
+  const current = (where.promoted?.length || request.promoted ? where.promoted : undefined) ?? where.active;
+  const source = current.length === 1 ? current[0] : undefined;
+  if (source === node) throw failure("exists");
+
+  const lifted = orThrow(clearEdits(cib, request.resource, node)).edits.filter((edit) => !isPreference(edit));
+  const ban = bansSource && source !== undefined ? banStep(request, source) : { edits: [], lines: [] };
+  const ignored =
+    wanted.promoted === request.promoted ? [] : [`${request.resource} is not promotable, so it is moved as a whole.`];
+  return {
+    edits: [...lifted, constraint(request, node, "prefer"), ...ban.edits],
+    lines: [...ignored, ...lifetimeLines(request), ...ban.lines],
+  };
 }
 
 const deletedId = (edit: CibEdit): string => (edit.edit === "delete" ? (edit.path.at(-1)?.id ?? "") : "");

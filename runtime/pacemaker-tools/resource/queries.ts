@@ -1,19 +1,20 @@
 // crm_resource: which resources there are, where they run, and the settings that hold them.
 
+import { findNode, lockNodeOf, nodesOf } from "../../compat/status/conditions.ts";
+import { isUnique, type Resource, runningOn, treeOf } from "../../compat/status/resources.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";
 import { isTrue, sameText } from "../../model/values/text.ts";
-import { type Cluster, type Node, type Resource, Variant } from "../../services/scheduler/state/state.ts";
-import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Node } from "../../services/scheduler/observe/state.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { failure, type Handler, parentElement, resourceNotFound, textElement } from "./call.ts";
-import { isPromoted, nodesOf, primitivesOf, requireInstance, unpack } from "./state.ts";
+import { clusterOf, isPromoted, primitivesOf, requireResource } from "./state.ts";
 
 export const listRaw: Handler = async (call) => {
-  const ids = unpack(await call.context.cib.read())
-    .resources.flatMap(primitivesOf)
-    .map(({ id }) => id);
+  const { roots } = treeOf(clusterOf(await call.context.cib.read()));
+  const ids = roots.flatMap(primitivesOf).map(({ id }) => id);
   if (ids.length === 0) {
     if (!call.isXml) call.context.printError("NO resources configured\n");
     throw failure("noSuchObject");
@@ -23,15 +24,20 @@ export const listRaw: Handler = async (call) => {
   return "ok";
 };
 
+/** A clone stands for all its copies, and so does the id under which the history records them. */
+function copiesNamed(cluster: Cluster, named: Resource, id: string): readonly Resource[] {
+  if (named.definition.kind === "clone") return named.children;
+  const isShared = named.id !== id && named.instance?.facts.some(({ historyId }) => historyId === id) === true;
+  return isShared ? treeOf(cluster).all.filter(({ definition }) => definition === named.definition) : [named];
+}
+
 export const locate: Handler = async (call) => {
   const id = call.resourceId();
-  const named = requireInstance((await readSnapshot(call.context)).cluster, id);
+  const { cluster } = await readSnapshot(call.context);
+  const named = requireResource(cluster, id);
   // The instances of a unique clone are different services.
-  if (named.unique && named.id !== id && named.historyId !== id) throw resourceNotFound(id);
-  const top = topResource(named);
-  const isWholeClone = top.variant === Variant.Clone && named.id !== id && !named.unique && named.historyId === id;
-  const whole = isWholeClone ? top : named;
-  const places = (whole.variant === Variant.Clone ? whole.children : [whole])
+  if (isUnique(named) && named.id !== id) throw resourceNotFound(id);
+  const places = copiesNamed(cluster, named, id)
     .flatMap((one) => nodesOf(one).map(({ name }) => ({ name, promoted: isPromoted(one) })))
     .reverse();
   if (call.isXml) {
@@ -43,24 +49,29 @@ export const locate: Handler = async (call) => {
   return "ok";
 };
 
-function isUnhealthy({ properties }: Cluster, { attributes }: Node): boolean {
+function isUnhealthy({ definitions: { properties } }: Cluster, { attributes }: Node): boolean {
   const scores = [...attributes].filter(([name]) => name.startsWith("#health"));
   return scores.reduce((sum, [, value]) => addScores(sum, parseScore(value, properties.colors) ?? 0), 0) <= -INFINITY;
 }
 
 /** The settings that keep a resource from running or from being promoted, as text and as XML. */
-export function obstaclesOf(resource: Resource, node: Node | undefined): { lines: string[]; check: Element } {
-  const { cluster, meta, lockNode } = resource;
-  const { id, promotable } = topResource(resource);
+export function obstaclesOf(
+  cluster: Cluster,
+  resource: Resource,
+  node: Node | undefined,
+): { lines: string[]; check: Element } {
+  const { meta } = resource.definition;
+  const { id, pool } = resource.service;
+  const lockNode = lockNodeOf(resource);
   const role = meta.get("target-role")?.toLowerCase() ?? "";
-  const { healthStrategy } = cluster.properties;
+  const { healthStrategy } = cluster.definitions.properties;
   const minds = ["only-green", "migrate-on-red"].includes(healthStrategy) && !isTrue(meta.get("allow-unhealthy-nodes"));
   const unhealthy = minds && (node === undefined ? cluster.nodes : [node]).every((one) => isUnhealthy(cluster, one));
   const found = [
     ["remain_stopped", role === "stopped", `Configuration specifies '${id}' should remain stopped`],
     [
       "promotable",
-      promotable && /^(unpromoted|slave)$/.test(role),
+      pool?.promotable === true && /^(unpromoted|slave)$/.test(role),
       `Configuration specifies '${id}' should not be promoted`,
     ],
     [
@@ -82,13 +93,14 @@ export function obstaclesOf(resource: Resource, node: Node | undefined): { lines
 export const why: Handler = async (call) => {
   const { cluster } = await readSnapshot(call.context);
   const id = call.options.get("resource");
-  const named = id === undefined ? undefined : requireInstance(cluster, id);
-  const node = findNode(cluster, call.node(cluster.cib));
+  const named = id === undefined ? undefined : requireResource(cluster, id);
+  const node = findNode(cluster, call.node(cluster.definitions.cib));
   const host = node?.name;
-  const found = (named === undefined ? (node?.running ?? cluster.resources) : [named]).map((resource) => ({
+  const all = node === undefined ? treeOf(cluster).roots : runningOn(cluster, node);
+  const found = (named === undefined ? all : [named]).map((resource) => ({
     id: resource.id,
     runs: nodesOf(resource).some(({ name }) => host === undefined || sameText(name, host)),
-    ...obstaclesOf(resource, node),
+    ...obstaclesOf(cluster, resource, node),
   }));
   const where = host === undefined ? "" : ` on host ${host}`;
   const [first] = found;

@@ -1,60 +1,50 @@
-// The scheduler's view of a CIB, from which crm_resource answers its queries.
+// The observed state of a CIB, from which crm_resource answers its queries.
 
+import { highestRole, nodesOf } from "../../compat/status/conditions.ts";
+import { findResource, type Resource, treeOf, withDescendants } from "../../compat/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { unpackCluster } from "../../services/scheduler/cluster.ts";
-import { type Cluster, type Node, type Resource, Role, Variant } from "../../services/scheduler/state/state.ts";
-import { collectNodes, isClone, stripInstance, topResource } from "../../services/scheduler/state/tree.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Node } from "../../services/scheduler/observe/state.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
 import { resourceNotFound } from "./call.ts";
 
-export function unpack(cib: Element): Cluster {
+export function clusterOf(cib: Element): Cluster {
   const nowEpochSeconds = Math.floor(Date.now() / 1_000);
-  return unpackCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
-}
-
-/** A resource and all within it, parents first. */
-export function withDescendants(resource: Resource): Resource[] {
-  return [resource, ...resource.children.flatMap(withDescendants)];
+  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
 }
 
 export function primitivesOf(resource: Resource): Resource[] {
-  return withDescendants(resource).filter(({ children }) => children.length === 0);
+  return withDescendants(resource).filter(({ instance }) => instance !== undefined);
 }
 
-/** An id without an instance number stands for the first instance. */
-export function findInstance(cluster: Cluster, id: string): Resource | undefined {
-  return cluster.resources
-    .flatMap(withDescendants)
-    .find((one) => one.id === id || one.historyId === id || stripInstance(one.id) === id);
-}
-
-export function requireInstance(cluster: Cluster, id: string): Resource {
-  const found = findInstance(cluster, id);
+export function requireResource(cluster: Cluster, id: string): Resource {
+  const found = findResource(cluster, id);
   if (found === undefined) throw resourceNotFound(id);
   return found;
 }
 
-export function nodesOf(resource: Resource): Node[] {
-  const nodes: Node[] = [];
-  collectNodes(resource, "current", nodes);
-  return nodes;
+/** A bundle has no role; its content has. */
+export function isPromoted(resource: Resource): boolean {
+  return resource.definition.kind !== "bundle" && highestRole(resource) === "Promoted";
 }
 
-export function isPromoted(resource: Resource): boolean {
-  return resource.methods.state(resource, true) === Role.Promoted;
+/** The node of a resource that runs on exactly one. */
+export function onlyNodeOf(cib: Element, id: string): Node | undefined {
+  const [node, ...others] = nodesOf(requireResource(clusterOf(cib), id));
+  return others.length === 0 ? node : undefined;
 }
 
 /** The nodes of all instances that an id stands for. `promoted` is undefined unless the resource is promotable. */
 export function whereabouts(cib: Element, id: string) {
-  const cluster = unpack(cib);
-  const named = requireInstance(cluster, id);
-  const all = cluster.resources.flatMap(withDescendants).filter((one) => one === named || stripInstance(one.id) === id);
-  const instances = isClone(named) ? named.children : all;
-  const names = (some: readonly Resource[]) => [...new Set(some.flatMap(nodesOf).map(({ name }) => name))];
+  const cluster = clusterOf(cib);
+  const named = requireResource(cluster, id);
+  const all = treeOf(cluster).all.filter((resource) => resource === named || baseId(resource.id) === id);
+  const names = (resources: readonly Resource[]) => [...new Set(resources.flatMap(nodesOf).map(({ name }) => name))];
   return {
     active: names(all),
-    promoted: topResource(named).promotable ? names(instances.filter(isPromoted)) : undefined,
-    isClone: topResource(named).variant === Variant.Clone,
+    promoted: named.service.pool?.promotable ? names(all.flatMap(primitivesOf).filter(isPromoted)) : undefined,
   };
 }

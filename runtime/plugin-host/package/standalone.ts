@@ -8,7 +8,7 @@ import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 const PROGRAMS = { "fence-agent": "systoleFenceAgent", "ocf-agent": "systoleOcfAgent" } as const;
 
 /** Users pass exported agents on without the package. */
-const LICENCE_COMMENT = `// Contains code of Systole (Apache-2.0), code derived from Pacemaker (LGPL-2.1-or-later), and npm packages under their own licences.
+const LICENCE_COMMENT = `// Contains code of Systole (Apache-2.0) and npm packages under their own licences.
 // Distribute it only with the NOTICE and the licence texts of the Systole release that exported it.`;
 
 /** Appends a call of the program's `runAgent` with `exported`. */

@@ -3,10 +3,10 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
 import { isReload } from "../../model/failed-reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
-import { operationKey, parseTransitionKey } from "../scheduler/state/operation-key.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
 import { isSurvivedReload } from "./run.ts";
 

@@ -1,7 +1,7 @@
 // The parameter digest (op-digest) by which the scheduler detects configuration changes.
 
 import type { Operation } from "../messages.ts";
-import { digestText, filterForDigest } from "../scheduler/action/digests.ts";
+import { digestText, filterForDigest } from "../scheduler/digest-text.ts";
 
 /** Cached, because each operation's digest is needed several times. */
 export function cachingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {

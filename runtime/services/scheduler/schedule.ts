@@ -4,12 +4,72 @@
 // continues where the last one left off.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { unpackCluster } from "./cluster.ts";
-import { exportSchedule, planCluster } from "./plan.ts";
-import type { Schedule, ScheduleOptions } from "./result.ts";
+import { given } from "../../kernel/objects.ts";
+import { deriveChores } from "./chores/chores.ts";
+import type { Cluster } from "./compile/cluster.ts";
+import { reportCycles } from "./explain/cycles.ts";
+import { assignmentOf, type Decisions } from "./explain/decisions.ts";
+import { explainCluster } from "./explain/explanation.ts";
+import { taskReason } from "./explain/reasons/tasks.ts";
+import { reportViolations } from "./explain/violations.ts";
+import { graphOf } from "./graph/graph.ts";
+import { order } from "./order/order.ts";
+import type { Task } from "./order/plan.ts";
+import { place } from "./place/place.ts";
+import { capacityLines, scoreLines } from "./place/tables.ts";
+import { readCluster } from "./read.ts";
+import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
+import { deriveSteps } from "./steps/steps.ts";
+import { summaryOf } from "./steps/summary.ts";
+import { verify } from "./verify/verify.ts";
 
 export function schedule(cib: Element, options: ScheduleOptions): Schedule {
-  const cluster = unpackCluster(cib, options);
-  planCluster(cluster);
-  return exportSchedule(cluster);
+  return scheduleCluster(readCluster(cib, options));
+}
+
+export function scheduleCluster(cluster: Cluster): Schedule {
+  const { options } = cluster.definitions;
+  const placement = place(cluster);
+  const steps = deriveSteps(cluster, placement);
+  const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
+
+  const decisions = { cluster, placement, steps };
+  const causeOf = (task: Task) => {
+    const reason = options.explain === true || task.kind === "node" ? taskReason(decisions, task) : undefined;
+    return reason && { code: reason.code, text: reason.text, ...given({ resource: reason.resource }) };
+  };
+  const verdict = verify(cluster, graphOf(cluster, placement, steps, plan, causeOf));
+
+  const omissions = [reportCycles(cluster, plan.cyclic), reportViolations(verdict, plan.tasks)];
+  const dropped = new Map(omissions.flatMap((omission) => [...omission.dropped]));
+  const explanation = options.explain === true ? explainCluster({ ...decisions, plan, dropped }) : undefined;
+
+  return {
+    graph: verdict.graph,
+    placements: placementsOf(decisions, explanation),
+    summary: summaryOf(cluster, placement, steps, dropped),
+    assignment: [
+      ...(options.withScores === true ? scoreLines(cluster, placement) : []),
+      ...(options.withUtilization === true ? capacityLines(cluster, placement) : []),
+    ],
+    problems: [...cluster.problems, ...placement.problems, ...omissions.flatMap(({ problems }) => problems)],
+    quorate: cluster.quorate,
+    ...given({ explanation }),
+  };
+}
+
+function placementsOf(decisions: Decisions, explanation: ClusterExplanation | undefined): Placement[] {
+  const reasons = new Map(explanation?.instances.map(({ resource, because }) => [resource, because]));
+  return decisions.cluster.instances.map((instance) => {
+    const { id, active } = instance;
+    const { node, role } = assignmentOf(decisions, instance);
+    return {
+      resource: id,
+      ...given({ node: node?.name }),
+      role,
+      activeOn: active.map((fact) => fact.node.name),
+      ...(active.some((fact) => fact.role === "Promoted") ? { promotedNow: true } : {}),
+      causes: (reasons.get(id) ?? []).map(({ code, text }) => ({ code, text })),
+    };
+  });
 }

@@ -8,7 +8,7 @@ import { goldenTests } from "../text.ts";
 import { cibFromLines } from "./cib-text.ts";
 
 /** Files in this directory that contain no plans. */
-const OTHERS = ["known-misses.txt"];
+const OTHERS = ["differences.txt"];
 
 function planText(input: string): string {
   const { lines } = simulate(cibFromLines(input), {

@@ -1,67 +1,65 @@
-// Runs the reference's scheduler cases, if they are present next to the project. Each plan must equal the reference's, except for the cases in
-// known-misses.txt. A regression fails, and so does a listed case that now matches.
+// Plans the reference cases, if they are present next to the project. Each plan must be equivalent to Pacemaker's, or be listed in differences.txt.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { dateOf, readIndex, scoresText } from "../../../runtime/cli/simulate/batch.ts";
-import { simulate, textOf } from "../../../runtime/compat/simulate/report.ts";
+import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
+import { simulate } from "../../../runtime/compat/simulate/report.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { isEquivalent, planDifferences } from "../../plan-equivalence.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
-import { differences } from "./reference.ts";
 
-const KNOWN_MISSES = join(import.meta.dirname, "known-misses.txt");
+/** Later than any time in the cases. Used for those without a time of their own. */
+const CLOCK_EPOCH_SECONDS = 1_795_000_000;
+/** The least share of equivalent plans in each family, and the greatest share of slower ones among them. */
+const LEAST_EQUIVALENT: Readonly<Record<string, number>> = { cts: 0.97, mut: 0.95 };
+const MOST_SLOWER = 0.03;
 
-function known(): Set<string> {
-  const lines = readFileSync(KNOWN_MISSES, "utf8").split("\n");
-  return new Set(lines.map((line) => line.trim()).filter((line) => line !== "" && !line.startsWith("#")));
+/** The lines of differences.txt are "CLASS: reason: FAMILY/NAME ...". */
+function listedCases(): string[] {
+  const lines = readFileSync(join(import.meta.dirname, "differences.txt"), "utf8").split("\n");
+  return lines
+    .filter((line) => line !== "" && !line.startsWith("#"))
+    .flatMap((line) => (/^(?:tie|housekeeping|safer): .+: ([^:]+)$/.exec(line)?.[1] ?? assert.fail(line)).split(" "));
 }
 
-function missesOf(family: string, name: string, date: string | undefined): string[] {
-  const path = (extension: string) => join(REFERENCE_CASES, family, `${name}.${extension}`);
-  const read = (extension: string) => readFileSync(path(extension), "utf8");
-  const text = read("xml");
-  const got = simulate(parseXml(text), {
-    // Later than any time in the cases. Used for those without a time of their own.
-    clockEpochSeconds: 1_795_000_000,
-    md5Hex,
-    text,
-    plan: true,
-    run: true,
-    withScores: true,
-    ...(date === undefined ? {} : { date }),
-  });
-  const texts = {
-    summary: textOf(got.lines),
-    graphXml: got.graphXml(),
-    dot: got.dot(false),
-    scores: scoresText(got.schedule?.assignment ?? []),
+function judge(family: string, name: string, date: string | undefined) {
+  const read = (extension: string) =>
+    parseXml(readFileSync(join(REFERENCE_CASES, family, `${name}.${extension}`), "utf8"));
+  const options = { clockEpochSeconds: CLOCK_EPOCH_SECONDS, md5Hex, plan: true, run: true };
+  const { graphXml, schedule } = simulate(read("xml"), { ...options, ...(date === undefined ? {} : { date }) });
+
+  const differences = planDifferences(read("exp"), parseXml(graphXml()));
+  return {
+    id: `${family}/${name}`,
+    differs: !isEquivalent(differences),
+    isSlower: isEquivalent(differences) && differences.slower.length > 0,
+    isUnsafe: schedule?.problems.some(({ code }) => code === "plan-unsafe") === true,
   };
-  return differences(texts, {
-    graphXml: read("exp"),
-    summary: read("summary"),
-    dot: read("dot"),
-    scores: read("scores"),
-  });
 }
 
-test("plans equal those of the reference", { skip: skipReferenceCases }, () => {
-  const wrong: string[] = [];
-  const better: string[] = [];
-  const misses = known();
-  let count = 0;
+test("plans are equivalent to those of the reference, and pass the verifier", { skip: skipReferenceCases }, () => {
+  const different: string[] = [];
   for (const [family, cases] of readIndex(REFERENCE_CASES)) {
-    for (const [name, { args }] of cases) {
-      count += 1;
-      const found = missesOf(family, name, dateOf(args ?? []));
-      const listed = misses.has(`${family}/${name}`);
-      if (found.length > 0 && !listed) wrong.push(`${family}/${name}: ${found.join(" ")}`);
-      if (found.length === 0 && listed) better.push(`${family}/${name}`);
-    }
+    const results = [...cases].map(([name, { args }]) => judge(family, name, dateOf(args ?? [])));
+    const equivalent = results.filter(({ differs }) => !differs);
+    different.push(...results.filter(({ differs }) => differs).map(({ id }) => id));
+
+    assert.deepEqual(
+      results.filter(({ isUnsafe }) => isUnsafe).map(({ id }) => id),
+      [],
+    );
+    assert.ok(
+      equivalent.length / results.length >= (LEAST_EQUIVALENT[family] ?? 1),
+      `${family}: ${equivalent.length} are equivalent`,
+    );
+    assert.ok(
+      equivalent.filter(({ isSlower }) => isSlower).length / equivalent.length <= MOST_SLOWER,
+      `${family}: too many are slower`,
+    );
   }
-  assert.ok(count > 0, "the index has no cases");
-  assert.deepEqual(wrong, [], "plans that differ from the reference's");
-  assert.deepEqual(better, [], "take these out of known-misses.txt: they match now");
+
+  assert.deepEqual(different.sort(), listedCases().sort());
 });

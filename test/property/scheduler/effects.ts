@@ -3,9 +3,9 @@
 
 import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
+import { operationKey } from "../../../runtime/model/cib/operation-key.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import type { Schedule } from "../../../runtime/services/scheduler/result.ts";
-import { operationKey } from "../../../runtime/services/scheduler/state/operation-key.ts";
 import type { GraphAction, Synapse } from "../../../runtime/services/transition.ts";
 
 /** Changes the status section. */
@@ -126,9 +126,7 @@ export function runPlan(cib: Element, schedule: Schedule, nowEpochSeconds: numbe
     node: node ?? "",
     result,
   }));
-  const ids = new Set(schedule.placements.map((placement) => placement.resource));
-  const knows = (id: string) => ids.has(id);
-  const options = { nowEpochSeconds, md5Hex, knows, failures: specs, startFailureFatal: true, createNodes: false };
+  const options = { nowEpochSeconds, md5Hex, failures: specs, startFailureFatal: true };
   let { cib: after } = runTransition(cib, schedule.graph, options);
   for (const { action } of inOrder(schedule.graph.synapses)) after = applyAction(after, action, nowEpochSeconds);
   return after;

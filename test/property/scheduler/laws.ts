@@ -47,9 +47,10 @@ function ancestorsOf(synapse: Synapse, byId: ReadonlyMap<number, Synapse>): Set<
 function takesAway(action: GraphAction, instance: string, node: string): boolean {
   if (action.operation === "stonith")
     return action.node === node && action.attributes["CRM_meta_stonith_action"] !== "on";
-  if (action.operation !== "stop" || (action.internalOperationKey ?? action.operationKey) !== `${instance}_stop_0`)
-    return false;
-  return action.kind === "pseudo" || action.node === node;
+  const key = action.internalOperationKey ?? action.operationKey;
+  // An implied stop names no node, and no copy of an anonymous clone.
+  if (action.kind === "pseudo") return [instance, instance.replace(/:\d+$/, "")].some((id) => key === `${id}_stop_0`);
+  return key === `${instance}_stop_0` && action.node === node;
 }
 
 /** No instance starts on a node before it was stopped or fenced everywhere else. */
@@ -114,7 +115,7 @@ export function settle(cib: Element, nowEpochSeconds: number): Outcome {
 
 /** Known reasons why successful actions are planned repeatedly. */
 const REASONS: readonly (readonly [string, (outcome: Outcome, lines: readonly string[]) => boolean])[] = [
-  ["orders contradict each other", ({ plan }) => plan.problems.some(({ code }) => PLAN_CUT.has(code))],
+  ["orders contradict each other", ({ plan }) => plan.problems.some(({ code }) => code === "order-circle")],
   [
     "a monitor of stopped instances, or a probe of one that is not managed, leaves nothing in the history of the instance",
     ({ left }) => left.every(({ operation }) => operation === "monitor"),
@@ -136,8 +137,6 @@ const REASONS: readonly (readonly [string, (outcome: Outcome, lines: readonly st
     (_outcome, lines) => lines.some((line) => line.startsWith("bundle") || line.includes("remote-node=")),
   ],
 ];
-
-const PLAN_CUT = new Set(["order-circle", "waits-for-nothing"]);
 
 /** The first matching reason, among those for which Pacemaker behaves the same. */
 export function reasonLeft(outcome: Outcome, lines: readonly string[]): string | undefined {

@@ -37,7 +37,8 @@ test("plans start nothing twice and can run to completion", () => {
     assert.deepEqual(doubleStartFaults(plan), []);
     for (const { text, code } of plan.problems) {
       assert.ok(code !== "" && text.length > 20 && !text.includes("undefined"), `${code}: ${text}`);
-      if (code === "order-circle" || code === "waits-for-nothing") cut += 1;
+      assert.notEqual(code, "plan-unsafe", text);
+      if (code === "order-circle") cut += 1;
     }
   });
   assert.ok(cut * 10 < RUNS, `${cut} of ${RUNS} plans had to be cut`);
@@ -90,11 +91,15 @@ test("placement does not depend on the order of the node states", () => {
   let checked = 0;
   check((cluster, cib, nowEpochSeconds) => {
     if (cluster.lines.some((line) => DEPENDS.test(line))) return;
+    const placementsOf = (document: Element) => schedule(document, { nowEpochSeconds, md5Hex }).placements;
+    // Of several copies, the first in the history counts as the current one.
+    if (placementsOf(cib).some(({ activeOn }) => activeOn.length > 1)) return;
+
     checked += 1;
-    // The instance numbers of an anonymous clone may depend on it.
+    // The instance numbers of an anonymous clone, and how many are stopped, may depend on it.
     const places = (document: Element) => {
-      const { placements } = schedule(document, { nowEpochSeconds, md5Hex });
-      return placements.map(({ resource, node, role }) => `${resource.replace(/:.*/, "")} ${node} ${role}`).sort();
+      const placed = placementsOf(document).filter(({ node }) => node !== undefined);
+      return placed.map(({ resource, node, role }) => `${resource.replace(/:.*/, "")} ${node} ${role}`).sort();
     };
     assert.deepEqual(places(statesReversed(cib)), places(cib));
   });

@@ -26,6 +26,7 @@ import { TwoCoordinators } from "./two-coordinators.ts";
 import { TwoPrimaries } from "./two-primaries.ts";
 import { TwoViewsOfOneId } from "./two-views-of-one-id.ts";
 import { UnfencedWithoutReboot } from "./unfenced-without-reboot.ts";
+import { UnsafePlan } from "./unsafe-plan.ts";
 
 type WhatIsMissing = (facts: Facts) => string | undefined;
 
@@ -57,6 +58,7 @@ export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new TwoActionsOnOneResource(),
     new LeftWhileActive(),
     new StartOfWhatRuns(),
+    new UnsafePlan(),
     new MinorityKeepsRunning(),
     new ActionUnheard(),
     new AlertsOutOfOrder(),

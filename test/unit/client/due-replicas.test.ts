@@ -6,7 +6,7 @@ import { reportAttribute, reportText } from "../../../runtime/model/records/reso
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
-import { digestText } from "../../../runtime/services/scheduler/action/digests.ts";
+import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="stateful"';
 const digest = (intervalMs: number): string =>

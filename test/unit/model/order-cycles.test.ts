@@ -44,14 +44,13 @@ function cibWith(orders: string, resources = RESOURCES, phase: "start" | "stop" 
 const cyclesOf = (cib: Element): readonly string[] =>
   runToCompletion(cycleWarnings(childNamed(cib, "configuration") ?? cib));
 
-/** The scheduler names a cycle only if no action of the plan waits for a missing one. */
 function blocksScheduler(orders: string): boolean {
   return (["start", "stop"] as const).some((phase) =>
     schedule(cibWith(orders, RESOURCES, phase), {
       nowEpochSeconds: 1_000,
       md5Hex,
       timeZoneOffsetMinutes: () => 0,
-    }).problems.some(({ code }) => code === "order-circle" || code === "waits-for-nothing"),
+    }).problems.some(({ code }) => code === "order-circle"),
   );
 }
 
@@ -66,8 +65,8 @@ test("a cycle is one warning of the validation, and a problem in the status", ()
 const STOPS = 'first-action="stop" symmetrical="false"';
 for (const [isCycle, ...orders] of [
   [true, order("g2", "g1")],
-  [true, order("g2", "g1", 'kind="Optional"')],
-  [true, order("g2", "g1", 'kind="Serialize"')],
+  [false, order("g2", "g1", 'kind="Optional"')],
+  [false, order("g2", "g1", 'kind="Serialize"')],
   [true, order("g1", "g2", STOPS)],
   [true, order("t", "c"), order("c", "u")],
   [true, order("p", "a", 'first-action="promote" then-action="start"'), order("a", "p")],
@@ -80,7 +79,7 @@ for (const [isCycle, ...orders] of [
   ],
   [false, order("u2", "u1")],
   [true, order("g1", "g")],
-  [true, order("a", "a")],
+  [false, order("a", "a")],
   [false, order("g", "g1", 'symmetrical="false"')],
   [false, order("g1", "a"), order("a", "g2")],
   [true, order("h1", "a"), order("a", "h2")],

@@ -91,3 +91,10 @@ test("moved properties go to defaults that have a set for them, or to new ones",
   same(upgraded("pacemaker-1.0", property + defaults(own)), left + defaults(own));
   same(upgraded("pacemaker-1.0", `${property}<rsc_defaults/>`), `${left}<rsc_defaults/>`);
 });
+
+test("a name that every JavaScript object has is an ordinary name", () => {
+  const pairs = (id: string) => `<nvpair id="${id}" name="constructor" value="x"/>`;
+  const configuration = `<crm_config><cluster_property_set id="o">${pairs("p")}</cluster_property_set></crm_config>
+    <resources><primitive id="r" class="stonith" type="t"><instance_attributes id="i">${pairs("q")}</instance_attributes></primitive></resources>`;
+  same(upgraded("pacemaker-2.0", configuration), configuration);
+});

@@ -7,7 +7,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { clearEdits, moveEdits } from "../../../runtime/model/edits/move.ts";
 import { tool } from "../../../runtime/pacemaker-tools/programs/crm_resource.ts";
 import { failedTargets } from "../../../runtime/pacemaker-tools/resource/cleanup.ts";
-import { requireInstance, unpack } from "../../../runtime/pacemaker-tools/resource/state.ts";
+import { clusterOf, requireResource } from "../../../runtime/pacemaker-tools/resource/state.ts";
 import { cibFile, RESOURCE_CIB } from "./resource-fixture.ts";
 
 const moves = (text: string): string[] =>
@@ -121,7 +121,11 @@ test("the constraints of systole and of crm_resource are cleared by each other",
 test("a cleanup covers only what has failed", () => {
   const cib = parseXml(RESOURCE_CIB);
   const targets = (id?: string, node?: string, operation?: string) =>
-    failedTargets(cib, { resource: id === undefined ? undefined : requireInstance(unpack(cib), id), node, operation });
+    failedTargets(cib, {
+      resource: id === undefined ? undefined : requireResource(clusterOf(cib), id),
+      node,
+      operation,
+    });
   assert.deepEqual(targets(), [{ resource: "web", node: "n1" }]);
   assert.deepEqual([targets("group"), targets("web", "n2"), targets("web", undefined, "start_0")], [[], [], []]);
   assert.deepEqual(targets("web", "n1", "promote_0"), [{ resource: "web", node: "n1", operation: "promote_0" }]);

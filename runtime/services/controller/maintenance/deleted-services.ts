@@ -1,10 +1,10 @@
 // Adds probes for services that were left running on a node and deleted while it was away. The scheduler probes only configured resources, and the new
 // incarnation has no history. Whatever the probes find is handled as an orphan.
 
+import { operationKey } from "../../../model/cib/operation-key.ts";
 import { keptStateOf } from "../../../model/records/kept-state.ts";
 import { DELETED_PROBE } from "../../calls.ts";
 import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
-import { operationKey } from "../../scheduler/state/operation-key.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { lastCallId } from "../status/history.ts";

@@ -1,9 +1,9 @@
 // Translates graph actions into executor operations.
 
 import { given } from "../../../kernel/objects.ts";
+import { formatTransitionKey, operationKey } from "../../../model/cib/operation-key.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import type { Operation } from "../../messages.ts";
-import { formatTransitionKey, operationKey } from "../../scheduler/state/operation-key.ts";
 import { attributesOnNode, type GraphAction } from "../../transition.ts";
 
 const META = "CRM_meta_";

@@ -27,8 +27,6 @@ class Step {
   }
 }
 
-const COMPLETIONS: ReadonlySet<string> = new Set(["running", "stopped", "promoted", "demoted"]);
-
 function isFence({ kind, operation }: GraphAction): boolean {
   return kind === "cluster" && operation === "stonith";
 }
@@ -194,9 +192,7 @@ export class TransitionRun {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;
       const isOwed = (priority >= INFINITY || implied.has(step)) && changesNothing(action);
-      // The post-notifications of a cloned group wait for the pseudo-actions that complete its instances, which have no priority.
-      const isCompletion = action.kind === "pseudo" && COMPLETIONS.has(action.operation);
-      if (!isOwed && !isCompletion && this.#leave(step)) step.state = "failed";
+      if (!isOwed && this.#leave(step)) step.state = "failed";
     }
     this.#isAborted = true;
     for (const step of this.#unnotified.splice(0)) this.#complete(step);

@@ -1,9 +1,9 @@
 // Writes an operation result to the status section and the log.
 
+import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import type { OperationResult } from "../../messages.ts";
-import { parseTransitionKey } from "../../scheduler/state/operation-key.ts";
 import { type ControllerContext, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";

@@ -1,15 +1,15 @@
 // Formats the report of `systole explain`.
 
 import { given } from "../../../kernel/objects.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import type { ActionExplanation, InstanceExplanation, Reason } from "../result.ts";
-import { stripInstance } from "../state/tree.ts";
 import { actionText, waitsText } from "./format-actions.ts";
 import { explainedNodes, mergedReasons, type NodeGroup } from "./merge-reasons.ts";
 import { nodeViewTexts } from "./node-view.ts";
 import { effectsText } from "./remedies/effects.ts";
 import { OBSTACLES } from "./remedies/obstacles.ts";
 import type { SmallestChange } from "./remedies/smallest-change.ts";
-import { type ExplainReport, followReason, type InstanceReport, type NodeReport } from "./report.ts";
+import { type ExplainReport, followReason, type InstanceReport, isBlocked, type NodeReport } from "./report.ts";
 
 /** Maximum length of a chain of causes. */
 const MAX_DEPTH = 9;
@@ -73,7 +73,9 @@ function causeLines(report: ExplainReport, statement: string, because: readonly 
 }
 
 /** "web runs on n2", "web is to move from n1 to n2". */
-function formatState({ resource, node, role, activeOn, leftFailed, actions }: InstanceExplanation): string {
+function formatState(instance: InstanceExplanation): string {
+  const { resource, node, activeOn, leftFailed, actions } = instance;
+  const role = isBlocked(instance, "promote") ? "Unpromoted" : instance.role;
   const now = activeOn.join(" and ");
   const promoted = role === "Promoted" ? " and be promoted" : "";
   if (node === undefined) return now === "" ? `${resource} is stopped` : `${resource} is to stop on ${now}`;
@@ -196,7 +198,7 @@ function nodeLines(instance: InstanceReport, { names, node, text }: NodeGroup, o
       : [{ depth: 1, text: `${names.join(", ")} ${were} not chosen because ${text}` }];
   const depth = lines.length === 0 ? 1 : 2;
   for (const { text: change, sideEffects } of changeTexts(node, names)) {
-    const key = `${stripInstance(instance.resource)} ${change}`;
+    const key = `${baseId(instance.resource)} ${change}`;
     if (!offered.has(key)) {
       lines.push({ depth, text: change });
       if (sideEffects !== undefined) lines.push({ depth: depth + 1, text: sideEffects });

@@ -1,10 +1,10 @@
 // Builds the report of `systole explain`: placement reasons, actions, and remedies.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { findResource } from "../../../model/edits/plan.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { ActionExplanation, InstanceExplanation, NodeExplanation, Reason } from "../result.ts";
-import { stripInstance } from "../state/tree.ts";
 import { afterMaintenance } from "./after-maintenance.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
 import type { Effect } from "./remedies/effects.ts";
@@ -50,7 +50,7 @@ function idsIn(cib: Element, id: string): ReadonlySet<string> | undefined {
   const ids = new Set<string>();
   const collect = (element: Element, inside: boolean): void => {
     const own = element.attributes["id"];
-    const here = inside || own === id || own === stripInstance(id);
+    const here = inside || own === id || own === baseId(id);
     if (here && own !== undefined) ids.add(own);
     for (const child of element.children) collect(child, here);
   };
@@ -69,7 +69,7 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
   if (resource !== undefined && ids === undefined && !exact) return undefined;
   const wanted = all.filter((one) => {
     if (resource === undefined) return true;
-    return exact ? one.resource === resource : ids?.has(stripInstance(one.resource));
+    return exact ? one.resource === resource : ids?.has(baseId(one.resource));
   });
   const others = (one: InstanceExplanation) =>
     one.nodes.filter((each) => node === undefined || sameText(each.node, node));
@@ -128,16 +128,22 @@ function withRemedy(cib: Element, wanted: readonly InstanceExplanation[], search
 
 const UNFIXABLE: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
 
+export function isBlocked({ actions }: InstanceExplanation, wanted: string): boolean {
+  return actions.some(({ operation, state }) => operation === wanted && state === "blocked");
+}
+
 function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, isNodeNamed: boolean): Goal[] {
   // A bundle's implicit resources are not in the CIB, and a node's type cannot be changed.
   if ("refused" in findResource(cib, one.resource)) return [];
   if (UNFIXABLE.has(each.excluded?.code ?? "")) return [];
-  if (each.excluded !== undefined) return ["runs"];
-  const goals: Goal[] = one.role === "Unpromoted" && isPromotable(cib, one.resource) ? ["promoted"] : [];
+  if (each.excluded !== undefined || isBlocked(one, "start")) return ["runs"];
+
+  const isUnpromoted = one.role === "Unpromoted" || isBlocked(one, "promote");
+  const goals: Goal[] = isUnpromoted && isPromotable(cib, one.resource) ? ["promoted"] : [];
   return isNodeNamed ? [...goals, "absent"] : goals;
 }
 
-/** The explanation of the resource that a reason refers to, preferring the instance on the same node. */
+/** The explanation of the resource that a reason refers to, preferring the instance on the same node, then a promoted one, then one that has a node. */
 export function followReason(
   report: ExplainReport,
   reason: Reason,
@@ -148,6 +154,13 @@ export function followReason(
   }
   const exact = report.all.find((one) => one.resource === reason.resource);
   const ids = idsIn(report.cib, reason.resource);
-  const members = report.all.filter((one) => ids?.has(stripInstance(one.resource)));
-  return exact ?? members.find((one) => one.node === node) ?? members[0];
+  const members = report.all.filter((one) => ids?.has(baseId(one.resource)));
+  const placed = members.filter((one) => one.node !== undefined);
+  return (
+    exact ??
+    placed.find((one) => one.node === node) ??
+    placed.find(({ role }) => role === "Promoted") ??
+    placed[0] ??
+    members[0]
+  );
 }

@@ -63,7 +63,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
   });
   t.after(() => planner.stopThread());
   const isSame = async (cib: Element): Promise<number> => {
-    const { never: _, ...graph } = schedule(cib, optionsAt(NOW)).graph;
+    const { graph } = schedule(cib, optionsAt(NOW));
     assert.equal(JSON.stringify((await planner.plan(cib, NOW))?.graph.synapses), JSON.stringify(graph.synapses));
     return graph.synapses.length;
   };

@@ -6,8 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { REASON_CODES, WAIT_CODES } from "../../../../runtime/cli/explain/codes.ts";
 
-const SCHEDULER = join(import.meta.dirname, "../../../../runtime/services/scheduler");
-const EXPLAIN = join(SCHEDULER, "explain");
+const EXPLAIN = join(import.meta.dirname, "../../../../runtime/services/scheduler/explain");
 
 function texts(directory: string): string[] {
   return readdirSync(directory, { recursive: true, encoding: "utf8" })
@@ -15,23 +14,20 @@ function texts(directory: string): string[] {
     .map((name) => readFileSync(join(directory, name), "utf8"));
 }
 
-/** Code sites: a field, an argument of the functions that build reasons, or the prefix of the text of a fencing or a tie. */
+/** Code sites: a field, an argument of the functions that build reasons, or the first column of a table of wordings. */
 const PLACES = [
   /\bcode: "([a-z-]+)"/g,
   /\bcode: [^,;"{}]*\? "([a-z-]+)"/g,
   /\bcode: [^,;{}]*\? "[a-z-]+" : "([a-z-]+)"/g,
-  /\b(?:says|about)\("([a-z-]+)"/g,
-  /\["(tie-[a-z]+)", [`"]/g,
+  /\b(?:reason|byAttribute)\("([a-z-]+)"/g,
+  /\bpropertyReason\(\s*[\w.]+,\s+"([a-z-]+)"/g,
   /: \[\s*"([a-z-]+)",\s+\(/g,
 ];
-/** The same in the other stages. */
-const CALLS = /\bexplain\?\.(?:because|placed)\(\w+, "([a-z-]+)"/g;
 
-const found = (list: readonly string[], place: RegExp): string[] =>
-  list.flatMap((text) => [...text.matchAll(place)].flatMap((match) => match[1] ?? []));
 const inside = texts(EXPLAIN);
-const everywhere = texts(SCHEDULER);
-const recorded = new Set([...PLACES.flatMap((place) => found(inside, place)), ...found(everywhere, CALLS)]);
+const recorded = new Set(
+  PLACES.flatMap((place) => inside.flatMap((text) => [...text.matchAll(place)].flatMap((match) => match[1] ?? []))),
+);
 
 test("each code that is recorded is in the table", () => {
   assert.ok(recorded.size > 80, `${recorded.size} were found`);
@@ -40,7 +36,7 @@ test("each code that is recorded is in the table", () => {
 });
 
 test("each code of the tables is recorded somewhere", () => {
-  const all = everywhere.join("\n");
+  const all = inside.join("\n");
   const unused = [...Object.keys(REASON_CODES), ...Object.keys(WAIT_CODES)].filter(
     (code) => !all.includes(`"${code}"`),
   );

@@ -37,9 +37,7 @@ test("a profile of one file reports the passes and the seconds as data", async (
 
 test("each pass plans from scratch: the scores are printed once per pass", async () => {
   const { out } = await systole(["simulate", "-P", join(directory, "a.xml"), "-N", "3", "-s", "-Q"]);
-  const scores = out
-    .split("\n")
-    .filter((line) => line.startsWith("pcmk__primitive_assign: web allocation score on n1:"));
+  const scores = out.split("\n").filter((line) => line.startsWith("primitive: web allocation score on n1:"));
   assert.equal(scores.length, 3);
 });
 

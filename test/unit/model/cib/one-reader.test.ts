@@ -12,8 +12,8 @@ import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
-import { unpackCluster } from "../../../../runtime/services/scheduler/cluster.ts";
-import { parametersOf } from "../../../../runtime/services/scheduler/state/attributes.ts";
+import { parametersOf } from "../../../../runtime/services/scheduler/define/parameters.ts";
+import { readCluster } from "../../../../runtime/services/scheduler/read.ts";
 import { quorumUnder } from "../../../../runtime/services/validation.ts";
 import { after } from "../edits/applied.ts";
 
@@ -37,7 +37,7 @@ function cibOf(
 
 function fencingEnabled(cib: Element, nowEpochSeconds: number): Record<string, boolean> {
   return {
-    scheduler: unpackCluster(cib, { nowEpochSeconds, md5Hex }).properties.fencingEnabled,
+    scheduler: readCluster(cib, { nowEpochSeconds, md5Hex }).definitions.properties.fencingEnabled,
     quorum: quorumUnder(cib, VOTES, at(nowEpochSeconds)).fencing,
     status: clusterStatus(cib, undefined, { epochMs: nowEpochSeconds * 1000 }).fencing.enabled,
   };
@@ -69,8 +69,8 @@ test("the fencer uses the address that is monitored: that of the set with the hi
       <instance_attributes id="strong" score="10"><nvpair id="new" name="ip" value="192.0.2.10"/></instance_attributes>
     </primitive>`,
   );
-  const cluster = unpackCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
-  const monitored = cluster.resources.map((device) => parametersOf(cluster, device, cluster.nodes[0]).get("ip"));
+  const { definitions, instances, nodes } = readCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
+  const monitored = instances.map(({ primitive }) => parametersOf(definitions, primitive, nodes[0]).get("ip"));
   const used = readDevices(cib, at(END_OF_2020)).map(({ parameters }) => parameters["ip"]);
   assert.deepEqual({ monitored, used }, { monitored: ["192.0.2.10"], used: ["192.0.2.10"] });
 });

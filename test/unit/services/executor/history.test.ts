@@ -6,7 +6,7 @@ import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { isFailure, recordResult, withNotes } from "../../../../runtime/services/executor/history.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
-import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/action/digests.ts";
+import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 const digest = ({ parameters, meta }: Operation): string => {
   const named = Object.entries(meta).map(([name, value]) => [`CRM_meta_${name}`, value] as const);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/action/digests.ts";
 import {
   formatTransitionKey,
   formatTransitionMagic,
@@ -10,7 +9,8 @@ import {
   parseOperationKey,
   parseTransitionKey,
   parseTransitionMagic,
-} from "../../../../runtime/services/scheduler/state/operation-key.ts";
+} from "../../../../runtime/model/cib/operation-key.ts";
+import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 const COORDINATOR = "12345678-1234-1234-1234-123456789012";
 

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
+import { define, primitivesWithin } from "../../../../runtime/services/scheduler/define/define.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { scaleCib } from "../../../bench/scale-cib.ts";
 
@@ -35,4 +36,13 @@ test("the same document gives the same plan again, and stays as it was", () => {
   assert.deepEqual(plan(cib), first);
   assert.deepEqual(cib, parseXml(text));
   assert.notEqual(first.graph.synapses.length, 0);
+});
+
+test("the start delay that interval-origin gives follows the time, although the document is the same", () => {
+  const cib = parseXml(scaleCib(3, 12).replace(/<op /, '<op interval-origin="2020-01-01 00:00:00Z" '));
+  const delaysAt = (nowEpochSeconds: number) =>
+    define(cib, { nowEpochSeconds, md5Hex })
+      .resources.flatMap(primitivesWithin)
+      .flatMap(({ operations }) => operations.map(({ startDelayMs }) => startDelayMs));
+  assert.notDeepEqual(delaysAt(1_700_000_001), delaysAt(1_700_000_002));
 });

@@ -60,6 +60,7 @@ export function candidatesFor(
       2,
       beside.flatMap((each) => preference(cib, each, node, false)),
     ),
+    ...withWeight(2, beside.flatMap(promotedRole)),
     ...withWeight(2, tickets(cib, neighbours)),
     ...withWeight(
       2,

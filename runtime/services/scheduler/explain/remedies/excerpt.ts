@@ -3,10 +3,9 @@
 // fewer resources.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
+import { baseId } from "../../../../model/cib/resources.ts";
 import { mapChildren } from "../../../../model/cib/sections.ts";
-import { historiesOf } from "../../../../model/status/history.ts";
-import { hasReferences } from "../../state/own-references.ts";
-import { stripInstance } from "../../state/tree.ts";
+import { historiesOf } from "../../../../model/history/entries.ts";
 import { referencedIds } from "./neighbours.ts";
 
 export interface Excerpt {
@@ -46,6 +45,11 @@ function hasPair(part: Element, name: string, value?: string): boolean {
     return true;
   }
   return part.children.some((child) => hasPair(child, name, value));
+}
+
+/** Leaving out a resource could break an id-ref into it. */
+function hasReferences(part: Element | undefined): boolean {
+  return part !== undefined && (part.attributes["id-ref"] !== undefined || part.children.some(hasReferences));
 }
 
 function failed({ attributes }: Element): boolean {
@@ -116,7 +120,7 @@ export class Excerpts {
     const ids = new Set<string>();
     for (const state of childNamed(this.#cib, "status")?.children ?? []) {
       for (const entry of historiesOf(state)) {
-        if (entry.children.some(failed)) ids.add(stripInstance(entry.attributes["id"] ?? ""));
+        if (entry.children.some(failed)) ids.add(baseId(entry.attributes["id"] ?? ""));
       }
     }
     return ids;
@@ -126,7 +130,7 @@ export class Excerpts {
     const byId = new Map<string, (readonly [number, Element])[]>();
     const others: (readonly [number, Element])[] = [];
     historiesOf(state).forEach((entry, place) => {
-      const id = stripInstance(entry.attributes["id"] ?? "");
+      const id = baseId(entry.attributes["id"] ?? "");
       if (!this.#owner.has(id)) others.push([place, entry]);
       else byId.set(id, [...(byId.get(id) ?? []), [place, entry]]);
     });
@@ -152,7 +156,7 @@ export class Excerpts {
   }
 
   of(resource: string): Excerpt {
-    const owner = this.#owner.get(resource) ?? this.#owner.get(stripInstance(resource));
+    const owner = this.#owner.get(resource) ?? this.#owner.get(baseId(resource));
     if (this.#indivisible || owner === undefined) return { cib: this.#cib, whole: true, share: 1 };
     const first = this.#first(owner);
     const known = this.#known.get(first);

@@ -1,12 +1,11 @@
 // Goals of the remedy search, and the test whether a plan reaches one.
 
 import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
-import { primitiveIds } from "../../../../model/cib/resources.ts";
+import { baseId, primitiveIds } from "../../../../model/cib/resources.ts";
 import { findResource } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { GraphAction } from "../../../transition.ts";
 import type { Placement, Schedule } from "../../result.ts";
-import { stripInstance } from "../../state/tree.ts";
 
 /** The resource runs on a node, is promoted there, or is absent from it. */
 export type Goal = "runs" | "promoted" | "absent";
@@ -28,10 +27,10 @@ export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> 
     list.set(id, own);
     return own;
   };
-  for (const placement of plan.placements) entry(stripInstance(placement.resource)).placements.push(placement);
+  for (const placement of plan.placements) entry(baseId(placement.resource)).placements.push(placement);
   for (const { action } of plan.graph.synapses) {
     const id = action.primitive?.longId ?? action.primitive?.id;
-    if (id !== undefined) entry(stripInstance(id)).actions.push(action);
+    if (id !== undefined) entry(baseId(id)).actions.push(action);
   }
   KNOWN_PLANS.set(plan, list);
   return list;
@@ -46,7 +45,7 @@ export function isReached(cib: Element, resource: string, node: string, goal: Go
 }
 
 export function isPromotable(cib: Element, instance: string): boolean {
-  const place = findResource(cib, stripInstance(instance));
+  const place = findResource(cib, baseId(instance));
   const layers = "refused" in place ? [] : [place.element, ...place.parents];
   return layers.some(
     (part) =>

@@ -1,8 +1,8 @@
 // Picks the cheapest remedy, on any node, for a resource that is stopped or has no promoted instance.
 
 import type { Element } from "../../../../kernel/cib/element.ts";
+import { baseId } from "../../../../model/cib/resources.ts";
 import type { InstanceExplanation, NodeExplanation } from "../../result.ts";
-import { stripInstance } from "../../state/tree.ts";
 import { type Goal, isPromotable } from "./goal.ts";
 import { OBSTACLES } from "./obstacles.ts";
 import type { ChangeReport, Searches } from "./searches.ts";
@@ -24,7 +24,7 @@ export interface Missing {
 /** A clone counts as running if one instance runs. */
 export function firstMissing(cib: Element, instances: readonly InstanceExplanation[]): Missing | undefined {
   const alike = (instance: InstanceExplanation) =>
-    instances.filter(({ resource }) => stripInstance(resource) === stripInstance(instance.resource));
+    instances.filter(({ resource }) => baseId(resource) === baseId(instance.resource));
   const stuck = ({ actions }: InstanceExplanation) =>
     actions.some(({ operation, state }) => operation === "start" && state === "blocked");
   for (const instance of instances) {

@@ -2,8 +2,8 @@
 
 import type { Element } from "../../../../kernel/cib/element.ts";
 import { given } from "../../../../kernel/objects.ts";
+import { baseId } from "../../../../model/cib/resources.ts";
 import type { Schedule } from "../../result.ts";
-import { stripInstance } from "../../state/tree.ts";
 import { Excerpts } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { type SearchResult, smallestChange } from "./smallest-change.ts";
@@ -55,7 +55,7 @@ export class Searches {
 
   /** Empty if the goal is already reached, or the budget is spent. */
   find(instance: string, node: string, goal: Goal): ChangeReport[] {
-    const resource = stripInstance(instance);
+    const resource = baseId(instance);
     const key = `${goal} ${resource} ${node}`;
     let result = this.#known.get(key);
     if (result === undefined) {

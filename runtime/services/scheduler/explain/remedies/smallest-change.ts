@@ -8,12 +8,11 @@ import type { CibEdit } from "../../../../kernel/messages.ts";
 import { given } from "../../../../kernel/objects.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { propertiesOf } from "../../../../model/cib/properties.ts";
-import { primitiveIds } from "../../../../model/cib/resources.ts";
+import { baseId, primitiveIds } from "../../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../../model/cib/sections.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { Reason, Schedule } from "../../result.ts";
-import { stripInstance } from "../../state/tree.ts";
 import type { Candidate } from "./candidate.ts";
 import { candidatesFor } from "./candidates.ts";
 import type { Effect } from "./effects.ts";
@@ -144,8 +143,7 @@ function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Cand
   const [all = candidates] = unions(candidates);
   const changed = applyEdits(cib, editsOf(all));
   const plan = changed.ok ? schedule(changed.cib, { explain: true }) : undefined;
-  const own =
-    plan?.explanation?.instances.filter((one) => stripInstance(one.resource) === stripInstance(resource)) ?? [];
+  const own = plan?.explanation?.instances.filter((one) => baseId(one.resource) === baseId(resource)) ?? [];
   const blocked = own.flatMap(({ actions }) => actions).find(({ state }) => state === "blocked")?.because[0];
   // The instance to promote usually runs there already.
   const unpromoted = goal === "promoted" ? own.find((one) => one.node === node)?.because : undefined;

@@ -68,16 +68,6 @@ test("a plan made while a clone with notifications starts is not run: its lists 
   assert.deepEqual(harness.operations, [...STARTS, ...NOTIFICATIONS, "n2 promote c"]);
 });
 
-test("a cloned group gets its post-notifications, although the new plan finds its starts done", () => {
-  // The pseudo-action that completes a group has no priority.
-  const harness = started(
-    startAndPromote("heartbeat").map((step) => (step.id === 3 ? { ...step, priority: 0 } : step)),
-  );
-  harness.configurationChanges();
-  for (const at of [0, 1]) harness.result(at);
-  assert.deepEqual(harness.operations, [...STARTS, ...NOTIFICATIONS]);
-});
-
 test("the new plan adopts the starts and notifies, if the abort has cut off the old notifications", () => {
   const plan = startAndPromote("heartbeat").map((step) =>
     step.id === 3 ? { ...step, operation: "start", priority: 0 } : step,

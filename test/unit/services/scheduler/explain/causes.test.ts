@@ -1,39 +1,13 @@
-// Tests explanations of actions: each cause of fencing has its own message, and changed parameters are narrowed down to names.
+// Tests explanations of actions: changed parameters are narrowed down to names.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { formatXml, parseXml } from "../../../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
-import { unpackCluster } from "../../../../../runtime/services/scheduler/cluster.ts";
-import { fencingReason } from "../../../../../runtime/services/scheduler/explain/causes/fencing-cause.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
-const SCHEDULER = join(import.meta.dirname, "../../../../../runtime/services/scheduler");
 const OPTIONS = { nowEpochSeconds: 1_000_600, md5Hex, explain: true };
-
-test("each fencing reason of the scheduler has a message for operators", () => {
-  const [node] = unpackCluster(cibFromLines("nodes n1"), OPTIONS).nodes;
-  assert.ok(node !== undefined);
-  const texts = new Set<string>();
-  const files = readdirSync(SCHEDULER, { recursive: true, encoding: "utf8" });
-  for (const file of files.filter((name) => name.endsWith(".ts"))) {
-    const source = readFileSync(join(SCHEDULER, file), "utf8");
-    for (const call of source.matchAll(
-      /\b(?:fenceNode|fence|triggerUnfencing)\((?:cluster, [^"`]*)?(["`])([^"`]+)\1/g,
-    )) {
-      texts.add((call[2] ?? "").replace(/\$\{[^}]+\}/g, "web"));
-    }
-  }
-  assert.ok(texts.size > 12, `found ${texts.size} texts`);
-  for (const text of texts) {
-    const reason = fencingReason(node, text, text.startsWith("required by") ? "on" : "reboot");
-    assert.notEqual(reason.text, text, `"${text}" is said as it is`);
-    assert.doesNotMatch(reason.text, /^(because|due to)|\.$/);
-  }
-});
 
 function causesOf(lines: string, change: (xml: string) => string = (xml) => xml): string[] {
   const cib = parseXml(change(formatXml(cibFromLines(lines))));

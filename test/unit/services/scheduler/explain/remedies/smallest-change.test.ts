@@ -12,7 +12,7 @@ import type { Element } from "../../../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../../../runtime/kernel/cib/patchset.ts";
 import type { CibEdit } from "../../../../../../runtime/kernel/messages.ts";
 import { md5Hex } from "../../../../../../runtime/os/md5.ts";
-import { executionDate } from "../../../../../../runtime/services/scheduler/cluster.ts";
+import { executionDate } from "../../../../../../runtime/services/scheduler/define/define.ts";
 import { type Goal, isReached } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import { smallestChange } from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import type { PlanOptions } from "../../../../../../runtime/services/scheduler/explain/remedies/trials.ts";

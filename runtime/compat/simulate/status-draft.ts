@@ -1,0 +1,108 @@
+// A CIB whose status a simulation is changing.
+//
+// The histories are kept in maps and written back at the end, so that recording a result does not copy a node's whole list of resources.
+
+import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
+import type { Agent } from "../../services/scheduler/define/definitions.ts";
+import { type FakeResult, type Recorder, withResult } from "./history-edit.ts";
+import {
+  editBelow,
+  editNodeState,
+  findNodeState,
+  transientAttribute,
+  withNodeDown,
+  withNodeState,
+  withTransientAttribute,
+} from "./status-edit.ts";
+
+const OK = 0;
+const NOT_RUNNING = 7;
+
+export interface DraftOptions extends Recorder {
+  /** A failed start sets the fail count to INFINITY, as a failed stop always does. */
+  readonly startFailureFatal: boolean;
+}
+
+/** A node's lrm_resource elements. */
+interface NodeHistory {
+  readonly resources: Element[];
+  readonly positionById: Map<string, number>;
+}
+
+export class StatusDraft {
+  readonly #options: DraftOptions;
+  /** By node name in lower case. */
+  readonly #histories = new Map<string, NodeHistory>();
+  #cib: Element;
+
+  constructor(cib: Element, options: DraftOptions) {
+    this.#cib = cib;
+    this.#options = options;
+  }
+
+  /** Gives the node a state, which the other methods need. */
+  addNode(node: string, id?: string): void {
+    this.#cib = withNodeState(this.#cib, node, id);
+  }
+
+  takeDown(node: string): void {
+    this.#histories.delete(node.toLowerCase());
+    this.#cib = withNodeDown(this.#cib, node);
+  }
+
+  /** Adds a result to the history of the resource, or else to an existing one under its `alias`. */
+  record(ran: FakeResult, agent: Agent, alias = ran.resource): void {
+    const { resource, node } = ran;
+    const { resources, positionById } = this.#historyOf(node);
+    const position = positionById.get(resource) ?? positionById.get(alias) ?? resources.length;
+    if (position === resources.length) positionById.set(resource, position);
+
+    const history =
+      resources[position] ??
+      element("lrm_resource", { id: resource, class: agent.class, provider: agent.provider, type: agent.type });
+    resources[position] = withResult(history, ran, this.#options);
+  }
+
+  /** Raises the fail count if the result is a failure, and describes the attributes that were set. */
+  countFailure({ resource, operation, intervalMs, result, node }: FakeResult): string[] {
+    const state = findNodeState(this.#cib, node);
+    if (state === undefined || result === OK || (result === NOT_RUNNING && intervalMs === 0)) return [];
+
+    const subject = `${resource}#${operation}_${intervalMs}`;
+    const isFatal = operation === "stop" || (operation === "start" && this.#options.startFailureFatal);
+    const count = parseScore(transientAttribute(state, `fail-count-${subject}`) ?? "0") ?? 0;
+    const values = Object.entries({
+      [`fail-count-${subject}`]: formatScore(addScores(count, isFatal ? INFINITY : 1)),
+      [`last-failure-${subject}`]: `${this.#options.nowEpochSeconds}`,
+    });
+    const counted = values.reduce((edited, [name, value]) => withTransientAttribute(edited, name, value), state);
+    this.#cib = editNodeState(this.#cib, node, () => counted);
+    return values.map(
+      ([name, value]) => `Injecting attribute ${name}=${value} into /node_state '${state.attributes["id"]}'`,
+    );
+  }
+
+  toCib(): Element {
+    let cib = this.#cib;
+    for (const [node, { resources }] of this.#histories) {
+      cib = editNodeState(cib, node, (state) => {
+        const path = [element("lrm", { id: state.attributes["id"] }), element("lrm_resources")];
+        return editBelow(state, path, (list) => withChildren(list, [...resources]));
+      });
+    }
+    return cib;
+  }
+
+  #historyOf(node: string): NodeHistory {
+    const known = this.#histories.get(node.toLowerCase());
+    if (known !== undefined) return known;
+
+    const list = childNamed(childNamed(findNodeState(this.#cib, node), "lrm"), "lrm_resources");
+    const resources = [...childrenNamed(list, "lrm_resource")];
+    const positionById = new Map(resources.map(({ attributes }, position) => [attributes["id"] ?? "", position]));
+    const history = { resources, positionById };
+    this.#histories.set(node.toLowerCase(), history);
+    return history;
+  }
+}

@@ -1,0 +1,99 @@
+// Formats a clone as text: copies in an ordinary state are reduced to lists of nodes.
+
+import { compareNames } from "../../model/values/text.ts";
+import type { Node } from "../../services/scheduler/observe/state.ts";
+import {
+  hasFailed,
+  hasIgnoredFailure,
+  highestRole,
+  isActive,
+  isManaged,
+  isOnline,
+  isRemoved,
+  nodesOf,
+  pendingFact,
+  targetRoleOf,
+} from "./conditions.ts";
+import { type Item, remarks } from "./outline.ts";
+import { headerRemarks, probeText } from "./primitive-text.ts";
+import { isUnique, type Resource } from "./resources.ts";
+import { isShownBlocked, shownCopies, showsNode, type View } from "./view.ts";
+
+/** `copyItems` formats a copy in full. */
+export function cloneItems(view: View, clone: Resource, copyItems: (copy: Resource) => Item[]): Item[] {
+  const { definition, service } = clone;
+  const copies = shownCopies(view, clone);
+  if (definition.kind !== "clone" || copies.length === 0) return [];
+
+  const notable = new Set(copies.filter((copy) => isNotable(view, copy)));
+  const ordinary = copies.filter((copy) => !notable.has(copy) && isActive(view.cluster, copy, "fully"));
+  const items = [
+    ...[...notable].flatMap(copyItems),
+    ...roleLines(clone, ordinary),
+    ...stoppedLines(view, clone, ordinary),
+  ];
+  const kinds = [service.pool?.promotable && "promotable", isUnique(clone) && "unique"];
+  const state = remarks(...kinds, ...headerRemarks(view, clone));
+  return [{ header: `Clone Set: ${clone.id} [${definition.content.id}]${state}`, items }];
+}
+
+/** A list of nodes would hide something about the copy. */
+function isNotable(view: View, copy: Resource): boolean {
+  const { cluster } = view;
+  const runs = isActive(cluster, copy, "partly");
+  if (view.detail) return true;
+  if (isUnique(copy)) return runs || !isRemoved(copy);
+  if (view.pending && copy.instance !== undefined && pendingFact(copy.instance) !== undefined) return true;
+  if (!runs) return false;
+
+  const isPlain = isActive(cluster, copy, "fully") && isManaged(copy) && !isRemoved(copy);
+  const isTroubled = copy.instances.some(
+    (instance) => hasFailed(cluster, instance) || hasIgnoredFailure(instance) || isShownBlocked(view, instance),
+  );
+  const [node, ...others] = nodesOf(copy);
+  return !isPlain || isTroubled || others.length > 0 || node === undefined || !isOnline(node);
+}
+
+function nodesLine(label: string, nodes: readonly Node[]): string[] {
+  const names = nodes.map(({ name }) => name).sort(compareNames);
+  return names.length === 0 ? [] : [`${label}: [ ${names.join(" ")} ]`];
+}
+
+function roleLines(clone: Resource, copies: readonly Resource[]): string[] {
+  const isHeldBack = /^(unpromoted|slave)$/i.test(targetRoleOf(clone) ?? "");
+  return (["Promoted", "Unpromoted", "Started"] as const).flatMap((role) =>
+    nodesLine(
+      role === "Unpromoted" && isHeldBack ? `${role} (target-role)` : role,
+      copies.filter((copy) => highestRole(copy) === role).flatMap(nodesOf),
+    ),
+  );
+}
+
+/** The nodes without a copy, unless all copies run as they should. */
+function stoppedLines(view: View, clone: Resource, ordinary: readonly Resource[]): string[] {
+  if (!view.inactive || view.detail || isUnique(clone) || ordinary.length >= (clone.service.pool?.size ?? 0)) return [];
+
+  const occupied = new Set(nodesOf(clone));
+  const free = candidateNodes(view, clone).filter((node) => !occupied.has(node) && showsNode(view, node));
+  const isDisabled = targetRoleOf(clone)?.toLowerCase() === "stopped";
+  const labels = free.map((node) => {
+    const probe = probeText(view, clone.instances, node);
+    return `Stopped${remarks(probe ?? (isDisabled && "disabled"))}`;
+  });
+  return [...new Set(labels)].sort().flatMap((label) =>
+    nodesLine(
+      label,
+      free.filter((_, at) => labels[at] === label),
+    ),
+  );
+}
+
+/** In an opt-in cluster, only the nodes where it has been probed. A bundle's nodes run nothing but its content. */
+function candidateNodes({ cluster: { definitions, nodes, links } }: View, { instances }: Resource): Node[] {
+  const probed = new Set(instances.flatMap(({ facts }) => facts.filter(({ known }) => known).map(({ node }) => node)));
+  return nodes.filter((node) => {
+    if (!definitions.properties.symmetric) return probed.has(node);
+    const connection = links.get(node)?.connection;
+    return connection === undefined || (connection.service.definition.kind !== "bundle" && !connection.removed);
+  });
+}

@@ -1,0 +1,132 @@
+// The entries of the operation history: their format and their order.
+// Source of the format: Pacemaker Explained, "Operation History".
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+
+/** The last result of one operation on one node. */
+export interface Entry {
+  readonly operation: string;
+  readonly intervalMs: number;
+  /** The agent's exit code. */
+  readonly result: number;
+  /** The exit code that the plan expected. */
+  readonly expected: number | undefined;
+  /** The execution status: whether the agent ran to its end. */
+  readonly status: number;
+  /** Counts the calls on one node; negative while the operation is pending. */
+  readonly callId: number;
+  /** When the result last changed; 0 if it is not recorded. */
+  readonly epochSeconds: number;
+  /** Its lrm_rsc_op element. */
+  readonly element: Element;
+}
+
+export const STATUS = {
+  pending: -1,
+  done: 0,
+  cancelled: 1,
+  timedOut: 2,
+  notSupported: 3,
+  error: 4,
+  hardError: 5,
+  fatalError: 6,
+  notInstalled: 7,
+  notConnected: 8,
+  invalid: 9,
+  noFenceDevice: 10,
+  noSecrets: 11,
+} as const;
+
+/** The lrm_resource elements of a node_state. */
+export function historiesOf(nodeState: Element | undefined): readonly Element[] {
+  return childrenNamed(childNamed(childNamed(nodeState, "lrm"), "lrm_resources"), "lrm_resource");
+}
+
+/** The readable entries of an lrm_resource, oldest first. */
+export function entriesOf(history: Element): Entry[] {
+  const entries: Entry[] = [];
+  for (const child of history.children) {
+    const entry = child.name === "lrm_rsc_op" ? readEntry(child) : undefined;
+    if (entry !== undefined) entries.push(entry);
+  }
+  return entries.length > 1 ? entries.sort(compareEntries) : entries;
+}
+
+export function isProbe({ operation, intervalMs }: Pick<Entry, "operation" | "intervalMs">): boolean {
+  return operation === "monitor" && intervalMs === 0;
+}
+
+/** Notifications and cancellations say nothing about the resource. */
+export function isTelling({ operation, status }: Entry): boolean {
+  return operation !== "notify" && operation !== "cancel" && status !== STATUS.cancelled;
+}
+
+/** The history keeps a copy of the last unexpected result, which later results do not replace. */
+export function isFailureCopy({ element }: Entry): boolean {
+  return element.attributes["id"]?.endsWith("_last_failure_0") === true;
+}
+
+function readEntry(element: Element): Entry | undefined {
+  const { attributes } = element;
+  const operation = attributes["operation"];
+  const result = integer(attributes["rc-code"]);
+  const status = integer(attributes["op-status"]);
+  if (operation === undefined || result === undefined || status === undefined) return undefined;
+  if (result < 0 || status < STATUS.pending || status > STATUS.noSecrets) return undefined;
+
+  return {
+    operation,
+    intervalMs: Math.max(0, integer(attributes["interval"]) ?? 0),
+    result,
+    expected: integer(keyField(element, EXPECTED)),
+    status,
+    callId: integer(attributes["call-id"]) ?? 0,
+    epochSeconds: integer(attributes["last-rc-change"]) ?? 0,
+    element,
+  };
+}
+
+function integer(text: string | undefined): number | undefined {
+  const value = text === undefined ? Number.NaN : Number.parseInt(text, 10);
+  return Number.isNaN(value) ? undefined : value;
+}
+
+/** Positions in a transition key. */
+const TRANSITION = 1;
+const EXPECTED = 2;
+const COORDINATOR = 3;
+
+function keyField(element: Element, position: number): string | undefined {
+  // Cheaper than split, which matters at one call for each entry.
+  const key = element.attributes["transition-key"] ?? "";
+  let start = 0;
+  for (let field = 0; field < position; field += 1) {
+    start = key.indexOf(":", start) + 1;
+    if (start === 0) return undefined;
+  }
+  const end = key.indexOf(":", start);
+  return end < 0 ? key.slice(start) : key.slice(start, end);
+}
+
+/** Within one node. A pending entry has no call id. */
+function compareEntries(a: Entry, b: Entry): number {
+  if (a.callId >= 0 && b.callId >= 0) return a.callId - b.callId || a.epochSeconds - b.epochSeconds;
+  return (
+    compareWithoutCallIds(a, b) ||
+    Number(a.status === STATUS.pending) - Number(b.status === STATUS.pending) ||
+    a.callId - b.callId
+  );
+}
+
+/** Holds across nodes. The transitions of one coordinator are a better guide than the clocks. 0 if nothing tells. */
+export function compareWithoutCallIds(a: Entry, b: Entry): number {
+  const isSameRun = keyField(a.element, COORDINATOR) === keyField(b.element, COORDINATOR);
+  const byTransition = isSameRun ? transitionOf(a) - transitionOf(b) : 0;
+  return byTransition || (a.epochSeconds > 0 && b.epochSeconds > 0 ? a.epochSeconds - b.epochSeconds : 0);
+}
+
+/** A simulation numbers its transition -1, and it follows all real ones. */
+function transitionOf({ element }: Entry): number {
+  const transition = Number(keyField(element, TRANSITION));
+  return transition < 0 ? Number.MAX_SAFE_INTEGER : transition;
+}

@@ -1,0 +1,163 @@
+// Folds a resource's operation history on one node into its state there.
+
+import { type Entry, isTelling, STATUS } from "./entries.ts";
+import { hasAnswered, isDegraded, plainResult, RESULT, type Scope, scopeOf, verdictOf } from "./verdict.ts";
+
+export type Role = "Stopped" | "Started" | "Unpromoted" | "Promoted";
+
+/** What a failure calls for, from the mildest to the most severe. */
+const RECOVERIES = ["ignore", "demote", "restart", "restart-host", "block", "stop", "standby", "fence"] as const;
+export type Recovery = (typeof RECOVERIES)[number];
+
+/** What the configuration says about a resource's results. */
+export interface Policy {
+  readonly promotable: boolean;
+  readonly managed: boolean;
+  readonly hasExpired: (failure: Entry) => boolean;
+  readonly recoveryOf: (failure: Entry) => Recovery;
+}
+
+export interface Replay {
+  /** Stopped unless it is, or may be, active. */
+  role: Role;
+  /** Some entry tells whether it is active. */
+  known: boolean;
+  /** The most severe failure that has not been recovered from. */
+  failed: { readonly entry: Entry; readonly recovery: Recovery } | undefined;
+  /** The last failure that the policy ignores. */
+  ignored: Entry | undefined;
+  /** The last failure that a retry cannot cure. */
+  excludes: { readonly entry: Entry; readonly scope: Scope } | undefined;
+  /** The operation in flight. */
+  pending: Entry | undefined;
+  /** The last monitor, if it reported a degraded service. */
+  degraded: Entry | undefined;
+  /** The failures that have not expired, recovered or not, and the probes that found the agent unusable. */
+  readonly failures: Entry[];
+  readonly expired: Entry[];
+}
+
+/** "active" keeps an active role, and is the lowest active role otherwise. */
+type Effect = Role | "active";
+
+/** The role after an operation, by its verdict. A monitor that succeeds reports the role itself. */
+const EFFECTS: ReadonlyMap<string, { pending?: Effect; succeeded?: Effect; failed: Effect }> = new Map([
+  ["start", { pending: "Started", succeeded: "Started", failed: "active" }],
+  ["stop", { succeeded: "Stopped", failed: "active" }],
+  ["promote", { pending: "Promoted", succeeded: "Promoted", failed: "Promoted" }],
+  ["demote", { succeeded: "Unpromoted", failed: "Unpromoted" }],
+  // Only the target's history tells whether the resource has left.
+  ["migrate_to", { succeeded: "Started", failed: "Started" }],
+  ["migrate_from", { succeeded: "Started", failed: "Started" }],
+]);
+
+/** These outlast a recovery of the resource, until the failure is cleared or expires. */
+const LASTING: ReadonlySet<Recovery> = new Set(["stop", "standby", "fence"]);
+
+/** `entries` are in order, as `entriesOf` returns them. */
+export function replay(entries: readonly Entry[], policy: Policy): Readonly<Replay> {
+  const state: Replay = {
+    role: "Stopped",
+    known: false,
+    failed: undefined,
+    ignored: undefined,
+    excludes: undefined,
+    pending: undefined,
+    degraded: undefined,
+    failures: [],
+    expired: [],
+  };
+
+  for (const entry of entries) {
+    if (!isTelling(entry)) continue;
+
+    const verdict = verdictOf(entry, policy.managed);
+    if (verdict === "pending") applyPending(state, entry);
+    else if (verdict === "succeeded") applySuccess(state, entry);
+    else if (policy.hasExpired(entry)) state.expired.push(entry);
+    else if (verdict === "unusable") applyUnusable(state, entry);
+    else applyFailure(state, entry, policy.recoveryOf(entry));
+  }
+
+  if (policy.promotable && state.role === "Started") state.role = "Unpromoted";
+  return state;
+}
+
+/** Not even on-fail=ignore makes up for it. */
+function isMissingAgent({ status }: Entry): boolean {
+  return status === STATUS.notInstalled;
+}
+
+function applyEffect(state: Replay, effect: Effect | undefined): void {
+  if (effect === undefined) return;
+  if (effect !== "active") state.role = effect;
+  else if (state.role === "Stopped") state.role = "Started";
+  state.known = true;
+}
+
+function applyPending(state: Replay, entry: Entry): void {
+  applyEffect(state, EFFECTS.get(entry.operation)?.pending);
+  // A monitor's failure is recorded beside its pending entry, not in its place.
+  const hasEnded =
+    entry.intervalMs > 0 &&
+    state.failures.some(
+      (failure) => failure.intervalMs === entry.intervalMs && failure.epochSeconds >= entry.epochSeconds,
+    );
+  if (!hasEnded) state.pending = entry;
+}
+
+function applySuccess(state: Replay, entry: Entry): void {
+  applyEffect(state, successEffect(entry));
+  state.degraded = entry.operation === "monitor" && isDegraded(entry) ? entry : undefined;
+  if (state.role === "Stopped") state.pending = undefined;
+  if (state.failed !== undefined && cures(entry, state.failed.entry, state.failed.recovery)) state.failed = undefined;
+}
+
+function successEffect(entry: Entry): Effect {
+  const result = plainResult(entry);
+  if (result === RESULT.notRunning) return "Stopped";
+  if (result === RESULT.promoted) return "Promoted";
+  return EFFECTS.get(entry.operation)?.succeeded ?? "active";
+}
+
+/** Whether a success ends the need to recover from an earlier failure. */
+function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
+  if (LASTING.has(recovery)) return false;
+  if (success.result === RESULT.notRunning) return true;
+  if (success.operation === "demote") return recovery === "demote";
+  if (success.operation !== "monitor") return EFFECTS.has(success.operation);
+  return failure.operation === "monitor" && failure.intervalMs === success.intervalMs;
+}
+
+function applyUnusable(state: Replay, entry: Entry): void {
+  applyEffect(state, "Stopped");
+  state.failures.push(entry);
+  state.excludes = { entry, scope: "node" };
+  if (state.failed !== undefined && !LASTING.has(state.failed.recovery)) state.failed = undefined;
+}
+
+function applyFailure(state: Replay, entry: Entry, recovery: Recovery): void {
+  state.failures.push(entry);
+  if (state.failed === undefined || RECOVERIES.indexOf(recovery) >= RECOVERIES.indexOf(state.failed.recovery)) {
+    state.failed = { entry, recovery };
+  }
+
+  if (recovery === "ignore") state.ignored = entry;
+  applyEffect(state, failureEffect(entry, recovery));
+  const scope = recovery === "ignore" && !isMissingAgent(entry) ? undefined : scopeOf(entry);
+  if (scope !== undefined && state.excludes?.scope !== "cluster") state.excludes = { entry, scope };
+}
+
+function failureEffect(entry: Entry, recovery: Recovery): Effect {
+  const { operation } = entry;
+  const effects = EFFECTS.get(operation);
+  const result = hasAnswered(entry) ? plainResult(entry) : undefined;
+  // Even if the failure is ignored, no other copy may be promoted beside this one.
+  const isPromoted = result === RESULT.promoted || result === RESULT.failedPromoted;
+  if (recovery === "ignore") return effects?.succeeded ?? (isPromoted ? "Promoted" : "active");
+
+  // The restart of its host stops it.
+  if (operation === "stop" && recovery === "restart-host") return "Stopped";
+  if (operation === "demote") return recovery === "block" ? "Promoted" : "Unpromoted";
+  return isPromoted ? "Promoted" : (effects?.failed ?? "active");
+}

@@ -1,0 +1,58 @@
+// Notifications: when a pool with notify=true changes, its instances that are active at that moment are told before and after each kind of step.
+
+import type { Verb } from "../compile/cluster.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import type { RoleStep, Steps } from "../steps/step.ts";
+import type { Chore } from "./chore.ts";
+import { type Outlook, stepsOf } from "./outlook.ts";
+
+/** The moment of each notification in an instance's path. A pool's steps run in this order. */
+const MOMENTS: readonly { verb: Verb; phase: "pre" | "post"; after: "nothing" | "stops" | "starts" }[] = [
+  { verb: "demote", phase: "pre", after: "nothing" },
+  { verb: "demote", phase: "post", after: "nothing" },
+  { verb: "stop", phase: "pre", after: "nothing" },
+  { verb: "stop", phase: "post", after: "stops" },
+  { verb: "start", phase: "pre", after: "stops" },
+  { verb: "start", phase: "post", after: "starts" },
+  { verb: "promote", phase: "pre", after: "starts" },
+  { verb: "promote", phase: "post", after: "starts" },
+];
+
+export function notifications(outlook: Outlook): Chore[] {
+  return outlook.cluster.services.flatMap((service) => {
+    const audience = audienceOf(service);
+    const verbs = new Set(announcedSteps(outlook.steps, audience).map(({ operation }) => operation));
+
+    return MOMENTS.filter(({ verb }) => verbs.has(verb)).flatMap(({ verb, phase, after }) =>
+      audience.flatMap((instance) =>
+        listeningOn(outlook, instance, after).map((node): Chore => ({ kind: "notify", instance, node, phase, verb })),
+      ),
+    );
+  });
+}
+
+/** The instances that notify each other. A bundle's containers and connections take no part. */
+export function audienceOf({ pool, rows }: Service): readonly Instance[] {
+  if (pool?.notify !== true) return [];
+  return rows.flatMap(({ instances }) => instances.filter(({ primitive }) => primitive.implicit === undefined));
+}
+
+export function announcedSteps(steps: Steps, audience: readonly Instance[]): readonly RoleStep[] {
+  return audience.flatMap((instance) => stepsOf(steps, instance).filter(({ implied }) => implied !== "expected"));
+}
+
+function listeningOn(outlook: Outlook, instance: Instance, after: "nothing" | "stops" | "starts"): readonly Node[] {
+  if (instance.frozen !== undefined) return [];
+
+  const steps = announcedSteps(outlook.steps, [instance]);
+  const start = steps.find(({ operation }) => operation === "start");
+  if (after === "starts" && start !== undefined) return [start.node];
+
+  const node = instance.active[0]?.node;
+  if (node === undefined) return [];
+
+  // An instance that outlives a broken connection is told over the new one.
+  const isReconnected = outlook.lasting.has(node) && !steps.some(({ implied }) => implied === "fence");
+  if (!outlook.reachable.has(node) && !isReconnected) return [];
+  return after !== "nothing" && steps.some(({ operation }) => operation === "stop") ? [] : [node];
+}

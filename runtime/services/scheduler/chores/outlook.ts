@@ -1,0 +1,47 @@
+// What chores need to know of the steps: which of them run, and which nodes can execute operations before and after them.
+
+import type { Cluster } from "../compile/cluster.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import type { Placement } from "../place/placement.ts";
+import type { RoleStep, Steps } from "../steps/step.ts";
+
+export interface Outlook {
+  readonly cluster: Cluster;
+  readonly placement: Placement;
+  readonly steps: Steps;
+  /** The nodes that can execute an operation now. */
+  readonly reachable: ReadonlySet<Node>;
+  /** The nodes that can once the steps are done. The difference lies in remote and guest nodes. */
+  readonly lasting: ReadonlySet<Node>;
+}
+
+export function outlookOf(cluster: Cluster, placement: Placement, steps: Steps): Outlook {
+  const fenced = new Set(steps.nodeSteps.flatMap(({ operation, node }) => (operation === "fence" ? node : [])));
+  const isReachable = (node: Node) => node.presence === "online" && !cluster.distrusted.has(node) && !fenced.has(node);
+
+  const isLasting = (node: Node): boolean => {
+    const connection = cluster.links.get(node)?.connection;
+    if (connection === undefined) return isReachable(node);
+    if (steps.paths[connection.index]?.node === undefined) return false;
+    return isReachable(node) || stepOf(steps, connection, "start") !== undefined;
+  };
+
+  const { nodes } = cluster;
+  const reachable = new Set(nodes.filter(isReachable));
+  return { cluster, placement, steps, reachable, lasting: new Set(nodes.filter(isLasting)) };
+}
+
+/** The history of a node that is being emptied is not compared with the configuration. */
+export function isKeptUp({ leaving, standby }: Node): boolean {
+  return !leaving && standby === undefined;
+}
+
+/** The instance's steps that run or are implied. */
+export function stepsOf({ paths }: Steps, { index }: Instance): readonly RoleStep[] {
+  const steps = paths[index]?.steps ?? [];
+  return steps.length === 0 ? steps : steps.filter(({ blocked }) => blocked === undefined);
+}
+
+export function stepOf(steps: Steps, instance: Instance, operation: RoleStep["operation"]): RoleStep | undefined {
+  return stepsOf(steps, instance).find((step) => step.operation === operation);
+}

@@ -1,0 +1,47 @@
+// Probes: a resource is looked for once on each node where its state is unknown and where it could run.
+
+import { flatMap } from "../../../kernel/objects.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+import type { Instance, Node, Row } from "../observe/state.ts";
+import { unprobed } from "../steps/unprobed.ts";
+import type { Chore } from "./chore.ts";
+import type { Outlook } from "./outlook.ts";
+
+export function probes(outlook: Outlook): Chore[] {
+  const { cluster } = outlook;
+  const nodes = cluster.nodes.filter((node) => isProbed(outlook, node));
+
+  return flatMap(unprobed(cluster, nodes), ({ copies, node }): Chore[] => {
+    const instance = copyFor(outlook, copies, node);
+    return instance !== undefined && hasAddress(outlook, instance) ? [{ kind: "probe", instance, node }] : [];
+  });
+}
+
+function isProbed({ cluster, steps, reachable, lasting }: Outlook, node: Node): boolean {
+  if (cluster.distrusted.has(node) || !(reachable.has(node) || lasting.has(node))) return false;
+  if (node.kind === "member") return true;
+  if (node.kind === "remote") return parseBoolean(node.attributes.get("resource-discovery-enabled")) !== false;
+
+  // Nothing is left to find in a guest whose host is started, stopped or moved.
+  const host = cluster.links.get(node)?.host;
+  const hostNode = host?.active[0]?.node;
+  return host !== undefined && hostNode !== undefined && steps.paths[host.index]?.node === hostNode;
+}
+
+/** The copy that is to run on the node, so that its start waits for the probe. */
+function copyFor({ placement }: Outlook, copies: readonly Instance[], node: Node): Instance | undefined {
+  if (copies.length === 1) return copies[0];
+
+  const placed = copies.find(({ index }) => placement.assignments[index]?.node === node);
+  return placed ?? copies.find(({ removed }) => !removed);
+}
+
+/** A bundle's connection has no address until its container has a node. */
+function hasAddress({ steps }: Outlook, { primitive, row }: Instance): boolean {
+  const container = primitive.implicit === "connection" ? containerOf(row) : undefined;
+  return container === undefined || container.active.length > 0 || steps.paths[container.index]?.node !== undefined;
+}
+
+export function containerOf({ instances }: Row): Instance | undefined {
+  return instances.find(({ primitive }) => primitive.implicit === "container");
+}

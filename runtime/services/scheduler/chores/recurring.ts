@@ -1,0 +1,160 @@
+// Recurring operations: each runs where its instance has the operation's role, and begins anew when the instance does.
+
+import { NOT_RECURRING } from "../../../model/operations.ts";
+import { OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../executor/ocf.ts";
+import type { Verb } from "../compile/cluster.ts";
+import type { Operation, Role } from "../define/definitions.ts";
+import { operationOf } from "../define/operations.ts";
+import { factOn } from "../observe/queries.ts";
+import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
+import type { Path } from "../steps/step.ts";
+import type { CancelReason, Chore } from "./chore.ts";
+import { isKeptUp, type Outlook, stepOf, stepsOf } from "./outlook.ts";
+import { containerOf } from "./probes.ts";
+
+const EXPECTED_RESULTS: Readonly<Record<Role, number>> = {
+  Stopped: OCF_NOT_RUNNING,
+  Started: OCF_OK,
+  Unpromoted: OCF_OK,
+  Promoted: OCF_RUNNING_PROMOTED,
+};
+
+/** The steps after which an operation that suits the role both before and after must begin again. */
+const INTERRUPTING: ReadonlySet<string> = new Set(["stop", "start", "reload-agent"]);
+
+export function recurring(outlook: Outlook): Chore[] {
+  const chores: Chore[] = [];
+  for (const instance of outlook.cluster.instances) {
+    const operations = instance.primitive.operations.filter((operation, _, all) => recurs(operation, all));
+
+    for (const fact of instance.facts) {
+      if (!outlook.reachable.has(fact.node)) continue;
+      for (const monitor of fact.monitors) chores.push(...cancellation(outlook, instance, fact, monitor));
+    }
+
+    if (!isMonitored(instance)) continue;
+    for (const operation of operations) {
+      for (const node of nodesFor(outlook, instance, operation)) {
+        if (!keepsRunning(outlook, instance, node, operation)) chores.push(begin(outlook, instance, node, operation));
+      }
+    }
+  }
+  return chores;
+}
+
+/** The history tells operations apart by name and interval, so equal ones cannot run. */
+function recurs(operation: Operation, all: readonly Operation[]): boolean {
+  if (!operation.enabled || operation.intervalMs === 0 || NOT_RECURRING.has(operation.name)) return false;
+  return all.every((other) => other === operation || !isSame(other, operation));
+}
+
+function isSame(left: Operation | Monitor, right: Operation | Monitor): boolean {
+  return left.name === right.name && left.intervalMs === right.intervalMs;
+}
+
+function isMonitored({ primitive, frozen, removed }: Instance): boolean {
+  return !removed && !primitive.settings.maintenance && (frozen === undefined || frozen === "unmanaged");
+}
+
+/** An operation without a role is for an instance that is active and not promoted. */
+function suits({ role: wanted }: Operation, role: Role): boolean {
+  return wanted === undefined ? role === "Started" || role === "Unpromoted" : wanted === role;
+}
+
+/** The instance's node and role after the steps. Undefined if a blocked step keeps it from them: its operations then stay as they are. */
+function plannedState({ placement, steps }: Outlook, { index }: Instance): Path | undefined {
+  const assigned = placement.assignments[index];
+  const path = steps.paths[index];
+  return assigned?.node === path?.node && assigned?.role === path?.role ? path : undefined;
+}
+
+/** The nodes on which the instance has the operation's role after the steps. */
+function nodesFor(outlook: Outlook, instance: Instance, operation: Operation): readonly Node[] {
+  const { cluster, placement, steps, reachable, lasting } = outlook;
+  if (operation.role !== "Stopped") {
+    const { node, role = "Stopped" } = plannedState(outlook, instance) ?? {};
+    return node !== undefined && lasting.has(node) && !node.maintenance && suits(operation, role) ? [node] : [];
+  }
+
+  // On one node, the copies of an anonymous clone cannot be told apart.
+  if (instance.service.pool?.unique === false) return [];
+  const occupied = [placement.assignments[instance.index]?.node, steps.paths[instance.index]?.node];
+  return cluster.nodes.filter(
+    (node) => reachable.has(node) && lasting.has(node) && !node.maintenance && !occupied.includes(node),
+  );
+}
+
+function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Node, operation: Operation): boolean {
+  const monitor = factOn(instance, node)?.monitors.find((running) => isSame(running, operation));
+  if (monitor === undefined || (monitor.changed && isKeptUp(node))) return false;
+  if (stepsOf(steps, instance).some((step) => step.node === node && INTERRUPTING.has(step.operation))) return false;
+
+  // The results of a remote node's operations are reported over its connection.
+  const connection = cluster.links.get(node)?.connection;
+  const reconnection = connection && stepOf(steps, connection, "start");
+  return reconnection === undefined || reconnection.migration !== undefined;
+}
+
+function begin({ cluster }: Outlook, instance: Instance, node: Node, { name, intervalMs, role }: Operation): Chore {
+  const operation = operationOf(cluster.definitions, instance.primitive, name, intervalMs, node);
+  return { kind: "monitor", instance, node, operation, expectedResult: EXPECTED_RESULTS[role ?? "Started"] };
+}
+
+function cancellation(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): Chore[] {
+  const why = reasonToCancel(outlook, instance, fact, monitor);
+  if (why === undefined) return [];
+
+  const before = why === "role" ? firstChange(outlook, instance, fact.role) : undefined;
+  const { name, intervalMs } = monitor;
+  return [{ kind: "cancel", instance, node: fact.node, name, intervalMs, why, before }];
+}
+
+/** An instance that leaves its node needs no cancellation, since the stop ends its recurring operations. */
+function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): CancelReason | undefined {
+  const { primitive, removed, frozen } = instance;
+  const { node } = fact;
+  if (removed) return undefined;
+
+  if (node.maintenance || primitive.settings.maintenance || frozen === "node-maintenance") {
+    return fact.role !== "Stopped" && (node.maintenance || isKeptUp(node)) ? "maintenance" : undefined;
+  }
+
+  const operation = primitive.operations.find((configured) => configured.enabled && isSame(configured, monitor));
+  if (operation === undefined) {
+    const { cancelRemoved } = outlook.cluster.definitions.properties;
+    const isDisabled = primitive.settings.roleLimit === "Stopped" && frozen === undefined;
+    return cancelRemoved && isKeptUp(node) && !isDisabled ? "removed" : undefined;
+  }
+
+  const planned = intendedState(outlook, instance, fact) ?? plannedState(outlook, instance);
+  if (planned?.node !== node || suits(operation, planned.role)) return undefined;
+  if (!isMonitored(instance) || !recurs(operation, primitive.operations)) return undefined;
+  return operation.role === "Stopped" || !isSuperseded(outlook, instance, fact, monitor) ? "role" : undefined;
+}
+
+/** The role that was meant for an instance that stops only because quorum, its container or a prerequisite is gone. */
+function intendedState(outlook: Outlook, instance: Instance, fact: Fact): Pick<Path, "node" | "role"> | undefined {
+  const { assignments } = outlook.placement;
+  const isDisabled = instance.primitive.settings.roleLimit === "Stopped";
+  if (isDisabled || stepOf(outlook.steps, instance, "stop") === undefined) return undefined;
+
+  const container = containerOf(instance.row);
+  const isEvicted = container !== undefined && assignments[container.index]?.node === undefined;
+  const demoted =
+    isEvicted && fact.role === "Promoted" ? ({ node: fact.node, role: "Unpromoted" } as const) : undefined;
+  const assigned = assignments[instance.index];
+  const isHeldDown = assigned?.role === "Promoted" && stepOf(outlook.steps, instance, "start") === undefined;
+  return assigned?.forgone ?? demoted ?? (isHeldDown ? assigned : undefined);
+}
+
+/** It belongs to an earlier configuration, or it found the failure for which the instance is stopped. */
+function isSuperseded({ steps }: Outlook, instance: Instance, { changed, failed }: Fact, monitor: Monitor): boolean {
+  if (monitor.changed || changed === "restart") return true;
+  return monitor.entry === failed?.failure.entry && stepOf(steps, instance, "stop") !== undefined;
+}
+
+/** The step that takes the instance out of its present role. */
+function firstChange({ steps }: Outlook, instance: Instance, role: Role): Verb | undefined {
+  const verb = role === "Stopped" ? "start" : role === "Promoted" ? "demote" : "promote";
+  return stepOf(steps, instance, verb) === undefined ? undefined : verb;
+}

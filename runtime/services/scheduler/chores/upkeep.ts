@@ -1,0 +1,45 @@
+// Upkeep of the status section: outdated fail counts, history and locks are removed, and the maintenance of remote nodes is recorded.
+
+import type { Fact, Instance } from "../observe/state.ts";
+import type { Chore } from "./chore.ts";
+import { isKeptUp, type Outlook, stepsOf } from "./outlook.ts";
+
+export function upkeep(outlook: Outlook): Chore[] {
+  const { cluster, reachable, lasting } = outlook;
+  const chores: Chore[] = [];
+
+  for (const instance of cluster.instances) {
+    for (const fact of instance.facts) {
+      const { node } = fact;
+      if (fact.lockEnded === true) chores.push({ kind: "release-lock", instance, node });
+      if (!reachable.has(node) || !lasting.has(node)) continue;
+      if (isForgiven(instance, fact)) chores.push({ kind: "clear-failures", instance, node });
+      if (isObsolete(outlook, instance, fact)) chores.push({ kind: "delete-history", instance, node });
+    }
+  }
+
+  const nodes = cluster.nodes.filter((node) => node.kind !== "member" && node.maintenance !== node.recordedMaintenance);
+  return nodes.length === 0 ? chores : [...chores, { kind: "record-maintenance", nodes }];
+}
+
+function isForgiven({ frozen }: Instance, { forgiven, node }: Fact): boolean {
+  if (forgiven === "removed") return frozen === undefined;
+  return forgiven === "parameters-changed" ? isKeptUp(node) : forgiven !== undefined;
+}
+
+/** The history is that of another agent, or of a removed resource. It is the only record of what runs, so it is kept until the stop. */
+function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fact): boolean {
+  if (!instance.removed && fact.agentChanged !== true) return false;
+  if (fact.history === undefined || instance.frozen !== undefined || !isKeptUp(fact.node)) return false;
+
+  const isStopped = ({ node, role }: Fact) =>
+    role === "Stopped" || stepsOf(steps, instance).some((step) => step.operation === "stop" && step.node === node);
+  if (fact.agentChanged === true) return isStopped(fact);
+
+  // The record of a failure, such as the loss of its guest, is kept until its recovery has succeeded.
+  const isRecovering = ({ failed, node }: Fact) => (reachable.has(node) ? failed !== undefined : node.kind === "guest");
+  if (instance.active.some(isRecovering)) return false;
+
+  const isOrphan = instance.removed && instance.service.pool?.unique !== false;
+  return isOrphan && instance.active.every((active) => isStopped(active) || !reachable.has(active.node));
+}

@@ -1,0 +1,103 @@
+// Order constraints, lowered to orderings between two events. A symmetrical constraint also yields its inverse.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { flatMap } from "../../../kernel/objects.ts";
+import { parseScore } from "../../../model/values/score.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+import { choiceOf } from "../define/settings.ts";
+import type { Event, Ordering, Subject, Verb } from "./cluster.ts";
+import { allPairs, ConstraintFault, isList, type Members, neighbours, type Scope, setsOf, sideOf } from "./reading.ts";
+import { idOf } from "./subjects.ts";
+
+const VERBS = ["start", "stop", "promote", "demote"] as const;
+const KINDS = ["mandatory", "optional", "serialize"] as const;
+const INVERSE: Readonly<Record<Verb, Verb>> = { start: "stop", stop: "start", promote: "demote", demote: "promote" };
+
+type Attributes = Element["attributes"];
+/** What the orderings of one constraint or set have in common. */
+type Manner = Pick<Ordering, "kind" | "direction" | "origin">;
+
+export function orderingsOf(scope: Scope, constraint: Element): Ordering[] {
+  const { attributes } = constraint;
+  const manner = mannerOf(attributes, { constraint: idOf(constraint) });
+  const sets = setsOf(scope, constraint);
+  if (sets.length > 0) {
+    const within = sets.flatMap((set) =>
+      orderWithin(set, mannerOf({ ...attributes, ...set.attributes }, { ...manner.origin, element: set.id })),
+    );
+    return [...within, ...neighbours(sets).flatMap(([first, next]) => orderBetween(first, next, manner))];
+  }
+
+  // A tag or template turns both sides into sets, and the action of a set is start by default.
+  const hasList = isList(scope, attributes["first"]) || isList(scope, attributes["then"]);
+  const { "first-action": action = "start", "then-action": nextAction = hasList ? "start" : action } = attributes;
+  const first = sideOf(scope, constraint, "first", { action });
+  const next = sideOf(scope, constraint, "then", { action: nextAction });
+
+  const between = orderBetween(first, next, manner);
+  if (hasList) return [...orderWithin(first, manner), ...orderWithin(next, manner), ...between];
+
+  const minimum = minimumOf(first, attributes);
+  if (minimum === undefined) return between;
+  return between.map((ordering) => (ordering.direction === "inverse" ? ordering : { ...ordering, minimum }));
+}
+
+function mannerOf(attributes: Attributes, origin: Ordering["origin"]): Manner {
+  const { kind: written, score, symmetrical } = attributes;
+  const isAdvisory = written === undefined && score !== undefined && parseScore(score) === 0;
+  const kind = choiceOf(KINDS, written) ?? (isAdvisory ? "optional" : "mandatory");
+  const isSymmetrical = kind !== "serialize" && (parseBoolean(symmetrical) ?? true);
+  return { kind, direction: isSymmetrical ? "as-written" : "one-way", origin };
+}
+
+/** How many copies of a clone suffice, if not all. */
+function minimumOf({ subjects: [subject] }: Members, attributes: Attributes): number | undefined {
+  if (subject?.definition.kind !== "clone") return undefined;
+  const { minimum } = subject.definition.pool;
+  if (minimum > 0) return minimum;
+  return parseBoolean(attributes["require-all"]) === false ? 1 : undefined;
+}
+
+function verbOf({ attributes: { action = "start" } }: Members): Verb {
+  const verb = choiceOf(VERBS, action);
+  if (verb === undefined) throw new ConstraintFault(`the action "${action}" does not exist`);
+  return verb;
+}
+
+function orderWithin(set: Members, manner: Manner): Ordering[] {
+  const pairs = manner.kind === "serialize" ? allPairs(set.subjects) : set.sequential ? neighbours(set.subjects) : [];
+  const alone = (subject: Subject): Members => ({
+    subjects: [subject],
+    sequential: false,
+    attributes: { action: verbOf(set) },
+  });
+  return pairs.flatMap(([earlier, later]) => orderBetween(alone(earlier), alone(later), manner));
+}
+
+function orderBetween(first: Members, next: Members, manner: Manner): Ordering[] {
+  const forward = orderSides(sideDoing(first, verbOf(first)), sideDoing(next, verbOf(next)), manner);
+  if (manner.direction === "one-way") return forward;
+
+  const [before, after] = [sideDoing(next, INVERSE[verbOf(next)]), sideDoing(first, INVERSE[verbOf(first)])];
+  return [...forward, ...orderSides(before, after, { ...manner, direction: "inverse" })];
+}
+
+interface Side {
+  readonly events: readonly Event[];
+  /** One of the events suffices for what follows. */
+  readonly anyOf: boolean;
+}
+
+function sideDoing({ subjects, attributes }: Members, verb: Verb): Side {
+  // Whatever goes down is awaited in full.
+  const goesUp = verb === "start" || verb === "promote";
+  const anyOf = goesUp && parseBoolean(attributes["require-all"]) === false;
+  return { events: subjects.map((subject) => ({ subject, verb })), anyOf };
+}
+
+/** Every pair is ordered, even in a sequence, because the members at its ends may have nothing to do. */
+function orderSides(before: Side, after: Side, manner: Manner): Ordering[] {
+  if (before.anyOf)
+    return after.events.map((then) => ({ first: before.events, then, minimum: 1, ...manner, kind: "mandatory" }));
+  return flatMap(before.events, (event) => after.events.map((then) => ({ first: [event], then, ...manner })));
+}

@@ -1,0 +1,103 @@
+// What all kinds of constraint share: their resources, sets, roles and scores, and the faults for which one is ignored.
+
+import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { parseScore } from "../../../model/values/score.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+import type { Role } from "../define/definitions.ts";
+import { parseRole } from "../define/roles.ts";
+import type { Observation } from "../observe/state.ts";
+import type { Subject } from "./cluster.ts";
+import { idOf, type Names } from "./subjects.ts";
+
+export interface Scope {
+  readonly observation: Observation;
+  readonly names: Names;
+}
+
+/** Abandons one constraint. The message completes "Constraint X is ignored: ". */
+export class ConstraintFault extends Error {
+  readonly remedy: string;
+
+  constructor(message: string, remedy = "Correct or remove it.") {
+    super(message);
+    this.remedy = remedy;
+  }
+}
+
+/** A <resource_set>, or the resource, tag or template that an attribute names. */
+export interface Members {
+  /** The id of the set. */
+  readonly id?: string | undefined;
+  readonly subjects: readonly Subject[];
+  readonly sequential: boolean;
+  readonly attributes: Element["attributes"];
+}
+
+export function setsOf(scope: Scope, constraint: Element): Members[] {
+  return childrenNamed(constraint, "resource_set").map((written) => {
+    const set = scope.observation.definitions.ruleInput.resolve(written);
+    if (set === undefined) throw new ConstraintFault(`the set "${written.attributes["id-ref"]}" does not exist`);
+
+    return {
+      id: idOf(set),
+      subjects: childrenNamed(set, "resource_ref").flatMap((reference) => subjectsNamed(scope, idOf(reference))),
+      sequential: parseBoolean(set.attributes["sequential"]) ?? true,
+      attributes: set.attributes,
+    };
+  });
+}
+
+/** The resources that an attribute of a constraint names, as a set without a sequence. */
+export function sideOf(
+  scope: Scope,
+  constraint: Element,
+  attribute: string,
+  attributes: Members["attributes"],
+): Members {
+  const name = constraint.attributes[attribute];
+  if (name === undefined) throw new ConstraintFault(`it has neither the attribute ${attribute} nor a <resource_set>`);
+  return { subjects: subjectsNamed(scope, name), sequential: false, attributes };
+}
+
+export function isList({ names }: Scope, name = ""): boolean {
+  return !names.subjects.has(name) && names.lists.has(name);
+}
+
+function subjectsNamed({ names }: Scope, name: string): Subject[] {
+  const ids = names.subjects.has(name) ? [name] : (names.lists.get(name) ?? [name]);
+
+  return ids.map((id) => {
+    const subject = names.subjects.get(id);
+    if (subject !== undefined) return subject;
+    const outer = names.enclosing.get(id);
+    if (outer !== undefined) throw new ConstraintFault(`${id} is inside ${outer}`, `Use ${outer}.`);
+    throw new ConstraintFault(`"${id}" is not a resource, template or tag`);
+  });
+}
+
+/** Undefined for every role, which Started also means. */
+export function roleIn(text: string | undefined): Role | undefined {
+  if (text === undefined || text === "") return undefined;
+  const role = parseRole(text);
+  if (role === undefined) throw new ConstraintFault(`the role "${text}" does not exist`);
+  return role === "Started" ? undefined : role;
+}
+
+export function scoreIn({ observation }: Scope, text: string): number {
+  const score = parseScore(text, observation.definitions.properties.colors);
+  if (score === undefined) throw new ConstraintFault(`"${text}" is not a score`);
+  return score;
+}
+
+/** Each item with its successor. */
+export function neighbours<T>(items: readonly T[]): (readonly [T, T])[] {
+  return items.flatMap((item, index) => {
+    const next = items[index + 1];
+    return next === undefined ? [] : [[item, next] as const];
+  });
+}
+
+/** Each item with every later one. */
+export function allPairs<T>(items: readonly T[]): (readonly [T, T])[] {
+  return items.flatMap((item, index) => items.slice(index + 1).map((later) => [item, later] as const));
+}

@@ -1,0 +1,89 @@
+// Resolves the names in constraints: resources, their members and instances, tags and templates.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { flat, flatMap } from "../../../kernel/objects.ts";
+import { primitivesIn } from "../../../model/cib/resources.ts";
+import type { Instance, Observation, Service } from "../observe/state.ts";
+import type { Subject } from "./cluster.ts";
+
+export interface Names {
+  /** One for each top-level resource. */
+  readonly wholes: readonly Subject[];
+  readonly subjects: ReadonlyMap<string, Subject>;
+  /** The members of each tag, and the users of each template. */
+  readonly lists: ReadonlyMap<string, readonly string[]>;
+  /** The clone or bundle around a name that stands for no single resource. */
+  readonly enclosing: ReadonlyMap<string, string>;
+}
+
+export function namesIn({ services, definitions }: Observation): Names {
+  const wholes = services.map(wholeOf);
+  const subjects = new Map<string, Subject>();
+  const enclosing = new Map<string, string>();
+
+  for (const whole of wholes) {
+    for (const subject of [whole, ...partsOf(whole.service)]) {
+      if (!subjects.has(subject.id)) subjects.set(subject.id, subject);
+    }
+  }
+
+  for (const whole of wholes) {
+    const { definition, pool } = whole.service;
+    if (definition.kind === "clone") enclosing.set(definition.content.id, whole.id);
+    for (const { id, primitive, facts } of pool === undefined ? [] : flat(whole.rows)) {
+      if (id === primitive.id) continue;
+      enclosing.set(primitive.id, whole.id);
+      // As in Pacemaker, the name under which an anonymous instance has history stands for its clone.
+      if (!facts.some(({ historyId }) => historyId === primitive.id)) continue;
+      subjects.set(primitive.id, definition.kind === "bundle" ? { ...whole, alias: primitive.id } : whole);
+    }
+  }
+  return { wholes, subjects, lists: listsIn(definitions.configuration), enclosing };
+}
+
+function wholeOf(service: Service): Subject {
+  const { id, definition, rows } = service;
+  return { id, service, definition, whole: true, rows: rows.map(({ instances }) => instances) };
+}
+
+function partsOf(service: Service): Subject[] {
+  const { definition, rows } = service;
+  if (definition.kind === "primitive") return [];
+
+  const single = (instance: Instance): Subject => ({
+    id: instance.id,
+    service,
+    definition: instance.primitive,
+    whole: false,
+    rows: [[instance]],
+  });
+  const parts = flatMap(rows, ({ instances }) => instances.map(single));
+  if (definition.kind !== "clone" || definition.content.kind !== "group") return parts;
+
+  const group = definition.content;
+  const copies = rows.map(({ index, instances }) => ({
+    id: `${group.id}:${index}`,
+    service,
+    definition: group,
+    whole: false,
+    rows: [instances],
+  }));
+  return [...parts, ...copies];
+}
+
+function listsIn(configuration: Element): Map<string, string[]> {
+  const resources = childNamed(configuration, "resources");
+  const lists = new Map<string, string[]>(childrenNamed(resources, "template").map((template) => [idOf(template), []]));
+
+  for (const primitive of lists.size === 0 ? [] : primitivesIn(resources)) {
+    lists.get(primitive.attributes["template"] ?? "")?.push(idOf(primitive));
+  }
+  for (const tag of childrenNamed(childNamed(configuration, "tags"), "tag")) {
+    lists.set(idOf(tag), [...new Set(childrenNamed(tag, "obj_ref").map(idOf))]);
+  }
+  return lists;
+}
+
+export function idOf({ attributes }: Element): string {
+  return attributes["id"] ?? "";
+}

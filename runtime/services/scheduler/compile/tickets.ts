@@ -1,0 +1,65 @@
+// Ticket constraints, and the fencing or freezing that a lost ticket calls for.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { choiceOf } from "../define/settings.ts";
+import type { Distrust, Instance, Node } from "../observe/state.ts";
+import { neverFences } from "./accidents.ts";
+import type { TicketDependency } from "./cluster.ts";
+import { ConstraintFault, roleIn, type Scope, setsOf, sideOf } from "./reading.ts";
+
+const LOSS_POLICIES = ["stop", "demote", "fence", "freeze"] as const;
+
+export function ticketDependenciesOf(scope: Scope, constraint: Element): TicketDependency[] {
+  const { id = "", ticket: name, "rsc-role": written = "Started", "loss-policy": policy } = constraint.attributes;
+  if (name === undefined) throw new ConstraintFault("it names no ticket");
+
+  const { tickets, definitions } = scope.observation;
+  const ticket = tickets.get(name) ?? { id: name, granted: false, standby: false };
+  const sets = setsOf(scope, constraint);
+
+  return (sets.length > 0 ? sets : [sideOf(scope, constraint, "rsc", { role: written })]).flatMap((set) => {
+    const role = roleIn(set.attributes["role"]);
+    const wanted = choiceOf(LOSS_POLICIES, policy) ?? (role === "Promoted" ? "demote" : "stop");
+    const lossPolicy = wanted === "fence" && !definitions.properties.fencingEnabled ? "stop" : wanted;
+    const origin = { constraint: id, element: set.id };
+    return set.subjects.map((subject) => ({ subject, role, ticket, lossPolicy, origin }));
+  });
+}
+
+interface Loss {
+  readonly dependency: TicketDependency;
+  readonly instance: Instance;
+  readonly node: Node;
+}
+
+/** The active instances that have lost their ticket, in the role that needs it. A ticket in standby only stops them. */
+function* losses(dependencies: readonly TicketDependency[], policy: TicketDependency["lossPolicy"]): Generator<Loss> {
+  for (const dependency of dependencies) {
+    const { subject, role, ticket, lossPolicy } = dependency;
+    if (lossPolicy !== policy || ticket.granted) continue;
+    for (const instance of subject.rows.flat()) {
+      for (const fact of instance.active) {
+        if (role === undefined || role === fact.role) yield { dependency, instance, node: fact.node };
+      }
+    }
+  }
+}
+
+/** The ids of the instances that loss-policy=freeze leaves alone. */
+export function frozenByTickets(dependencies: readonly TicketDependency[]): Set<string> {
+  return new Set([...losses(dependencies, "freeze")].map(({ instance }) => instance.id));
+}
+
+/** Adds the nodes that loss-policy=fence condemns. */
+export function withTicketLosses(
+  distrusted: ReadonlyMap<Node, Distrust>,
+  dependencies: readonly TicketDependency[],
+): ReadonlyMap<Node, Distrust> {
+  const all = new Map(distrusted);
+  for (const { dependency, instance, node } of losses(dependencies, "fence")) {
+    const { ticket, origin } = dependency;
+    if (!all.has(node) && !neverFences(dependency))
+      all.set(node, { kind: "ticket-lost", instance, ticket: ticket.id, constraint: origin.constraint });
+  }
+  return all;
+}

@@ -1,0 +1,105 @@
+// The parameters of a bundle's containers. Their bytes must not change: a different digest restarts every container.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+
+export const DEFAULT_CONTROL_PORT = "3121";
+const KEY_FILE = "/etc/pacemaker/authkey";
+const LOG_DIRECTORY = "/var/log";
+
+/** What all containers of a bundle have in common. */
+export interface Blueprint {
+  readonly bundle: Element;
+  /** Its <docker> or <podman>. */
+  readonly engine: Element;
+  readonly network: Element["attributes"];
+  readonly hasContent: boolean;
+  /** One for each replica: its name as a node, and its address. */
+  readonly hosts: readonly Host[];
+}
+
+export interface Host {
+  readonly name: string;
+  readonly ip: string | undefined;
+}
+
+interface Mount {
+  readonly source: string;
+  readonly target: string;
+  readonly options?: string | undefined;
+  /** The source belongs to one replica, and the agent creates it. */
+  readonly isPrivate: boolean;
+}
+
+export function containerParameters(blueprint: Blueprint, host: Host): Record<string, string | undefined> {
+  const { engine, hasContent } = blueprint;
+  const mounts = mountsOf(blueprint, host);
+
+  return {
+    image: engine.attributes["image"],
+    allow_pull: "true",
+    force_kill: "false",
+    reuse: "false",
+    run_opts: runOptions(blueprint, host, mounts),
+    mount_points: mounts.flatMap(({ source, isPrivate }) => (isPrivate ? [source] : [])).join(","),
+    run_cmd: engine.attributes["run-command"] ?? (hasContent ? "/usr/sbin/pacemaker-remoted" : undefined),
+    monitor_cmd: "/bin/true",
+  };
+}
+
+function runOptions(blueprint: Blueprint, host: Host, mounts: readonly Mount[]): string {
+  const { name: engine, attributes } = blueprint.engine;
+  const { network, options } = attributes;
+
+  const words = [
+    engine === "docker" ? "--restart=no" : undefined,
+    blueprint.network["ip-range-start"] === undefined ? undefined : `-h ${host.name}`,
+    "-e PCMK_stderr=1",
+    network === undefined ? undefined : `--net=${network}`,
+    `-e PCMK_remote_port=${blueprint.network["control-port"] ?? DEFAULT_CONTROL_PORT}`,
+    ...mounts.map(
+      ({ source, target, options }) => `-v ${source}:${target}${options === undefined ? "" : `:${options}`}`,
+    ),
+    ...publishedPorts(blueprint, host),
+    options,
+    hostEntries(blueprint),
+  ];
+  return words.map((word) => (word === undefined ? "" : ` ${word}`)).join("");
+}
+
+function mountsOf({ bundle, hasContent }: Blueprint, host: Host): Mount[] {
+  const mounts = childrenNamed(childNamed(bundle, "storage"), "storage-mapping").flatMap(({ attributes }): Mount[] => {
+    const { "source-dir": shared, "source-dir-root": root, "target-dir": target, options } = attributes;
+    const source = shared ?? (root === undefined ? undefined : `${root}/${host.name}`);
+    return source === undefined || target === undefined
+      ? []
+      : [{ source, target, options, isPrivate: shared === undefined }];
+  });
+  if (!hasContent) return mounts;
+
+  const key = { source: KEY_FILE, target: KEY_FILE, isPrivate: false };
+  const logs = { source: `/var/log/pacemaker/bundles/${host.name}`, target: LOG_DIRECTORY, isPrivate: true };
+  return mounts.some(({ target }) => target === LOG_DIRECTORY) ? [...mounts, key] : [...mounts, key, logs];
+}
+
+function publishedPorts({ bundle, engine, network, hasContent }: Blueprint, { ip }: Host): string[] {
+  if (ip === undefined && engine.attributes["network"] === "host") return [];
+
+  const mappings = childrenNamed(childNamed(bundle, "network"), "port-mapping").flatMap(({ attributes }) => {
+    const { port, range, "internal-port": internal } = attributes;
+    if (port !== undefined) return [`${port}:${internal ?? port}`];
+    return range === undefined ? [] : [`${range}:${range}`];
+  });
+  const control = network["control-port"] ?? DEFAULT_CONTROL_PORT;
+  if (hasContent) mappings.push(`${control}:${control}`);
+  return mappings.map((mapping) => (ip === undefined ? `-p ${mapping}` : `-p ${ip}:${mapping}`));
+}
+
+function hostEntries({ network, hosts }: Blueprint): string {
+  if (network["ip-range-start"] === undefined) return "";
+
+  const addsHost = parseBoolean(network["add-host"]) ?? true;
+  const entry = ({ name, ip }: Host): string =>
+    addsHost ? ` --add-host=${name}:${ip}` : ` --hosts-entry=${ip}=${name}`;
+  return hosts.map(entry).join("");
+}

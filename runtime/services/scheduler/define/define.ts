@@ -1,0 +1,228 @@
+// The first stage: reads the configuration into definitions.
+
+import { childNamed, childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
+import { earliest } from "../../../kernel/machine.ts";
+import { cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
+import { readProperties } from "../../../model/cib/properties.ts";
+import {
+  type ConfiguredResource,
+  isResource,
+  primitivesOf,
+  readResource,
+  withTemplate,
+} from "../../../model/cib/resources.ts";
+import { leadingInteger } from "../../../model/values/score.ts";
+import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
+import type { Problem, ScheduleOptions } from "../result.ts";
+import { bundleOf } from "./bundle.ts";
+import type { Agent, Clone, Definition, Definitions, Environment, Group, Primitive } from "./definitions.ts";
+import { guestConnectionOf } from "./guests.ts";
+import { type Position, primitiveOf, sketchedPrimitive } from "./primitive.ts";
+import { addressProblems, errorIn, foreignSetProblems, primitiveProblems, unknownKind } from "./problems.ts";
+import { clonePoolOf, settingsOf } from "./settings.ts";
+
+/** The agent classes that take parameters. */
+const PARAMETERIZED = new Set(["ocf", "stonith"]);
+
+interface Reading {
+  readonly environment: Environment;
+  readonly templates: ReadonlyMap<string | undefined, Element>;
+  readonly problems: Problem[];
+}
+
+/** The time at which a saved CIB was planned. */
+export function executionDate(cib: Element): number | undefined {
+  const epochSeconds = leadingInteger(cib.attributes["execution-date"] ?? "") ?? 0;
+  return epochSeconds > 0 ? epochSeconds : undefined;
+}
+
+/** What the configuration alone decides. */
+type Configured = Pick<
+  Definitions,
+  "properties" | "usesUnfencing" | "changesAtEpochSeconds" | "resources" | "problems"
+>;
+
+/** A coordinator plans the same configuration again and again. Unless that mentions the time, it is read once. */
+const memoOf = cachedPerConfiguration(({ element }): { configured?: Configured } | undefined =>
+  mentionsTime(element) ? undefined : {},
+);
+
+function mentionsTime({ name, attributes, children }: Element): boolean {
+  if (name === "nvpair") return attributes["name"] === "interval-origin";
+  return name === "date_expression" || "interval-origin" in attributes || children.some(mentionsTime);
+}
+
+export function define(cib: Element, options: ScheduleOptions): Definitions {
+  const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = options;
+  const current = configurationAt(cib, { nowEpochSeconds, zoneMinutes });
+  const configuration = current.element;
+  const ruleInput = { nowEpochSeconds, zoneMinutes, resolve: current.input.resolve };
+  const setting = { options, nowEpochSeconds, configuration, ruleInput };
+
+  const memo = memoOf(current) ?? {};
+  memo.configured ??= readConfiguration(setting);
+
+  const sections = cib.children.map((child) => (child.name === "configuration" ? configuration : child));
+  return { cib: withChildren(cib, sections), ...setting, ...memo.configured };
+}
+
+function readConfiguration(setting: Omit<Environment, keyof Configured>): Configured {
+  const { configuration, ruleInput } = setting;
+  let changesAtEpochSeconds: number | undefined;
+  const changesAt = (epochSeconds: number): void => {
+    changesAtEpochSeconds = earliest(changesAtEpochSeconds, epochSeconds);
+  };
+  const watched = { element: configuration, input: { changesAt, ...ruleInput } };
+
+  const section = childNamed(configuration, "resources");
+  const written = section?.children.filter(isResource) ?? [];
+  const configured = written.map((resource) => readResource(watched, resource));
+  const properties = readProperties(configuration, watched.input);
+  const usesUnfencing = properties.fencingEnabled && configured.flatMap(primitivesOf).some(mentionsUnfencing);
+
+  const reading: Reading = {
+    environment: { properties, usesUnfencing, ...setting, ruleInput: watched.input },
+    templates: new Map(childrenNamed(section, "template").map((template) => [template.attributes["id"], template])),
+    problems: [],
+  };
+  for (const child of section?.children ?? []) {
+    if (isResource(child)) checkReferences(reading, child);
+    else if (child.name !== "template") reading.problems.push(unknownKind(child));
+  }
+  const resources = withGuests(
+    reading,
+    configured.flatMap((resource) => definitionOf(reading, resource) ?? []),
+  );
+  checkPrimitives(reading, resources.flatMap(primitivesWithin));
+
+  return { properties, usesUnfencing, changesAtEpochSeconds, resources, problems: reading.problems };
+}
+
+/** The definition of a resource that has history but no configuration. */
+export function orphanDefinition(definitions: Definitions, id: string, agent: Agent, hostedBy?: string): Primitive {
+  return sketchedPrimitive(definitions, { id, agent }, { hostedBy });
+}
+
+/** The primitives of a definition, implicit ones included. */
+export function primitivesWithin(definition: Definition): readonly Primitive[] {
+  switch (definition.kind) {
+    case "primitive":
+      return [definition];
+    case "group":
+      return definition.members;
+    case "clone":
+      return primitivesWithin(definition.content);
+    case "bundle": {
+      const implied = definition.replicas.flatMap(({ address, container, connection }) => [
+        address,
+        container,
+        connection,
+      ]);
+      return [...implied, definition.content].filter((primitive) => primitive !== undefined);
+    }
+  }
+}
+
+function mentionsUnfencing({ meta }: ConfiguredResource): boolean {
+  return sameText(meta.get("provides"), "unfencing") || sameText(meta.get("requires"), "unfencing");
+}
+
+function definitionOf(reading: Reading, resource: ConfiguredResource): Definition | undefined {
+  const { name } = resource.config;
+  if (resource.id === "") {
+    return ignore(
+      reading,
+      errorIn(name, "resource-without-id", `A <${name}> has no id, so it is ignored. Give it an id.`),
+    );
+  }
+
+  switch (name) {
+    case "clone":
+      return cloneOf(reading, resource);
+    case "bundle": {
+      const bundle = bundleOf(reading.environment, resource);
+      if (!("kind" in bundle)) return ignore(reading, bundle);
+      reading.problems.push(...addressProblems(bundle));
+      return bundle;
+    }
+    case "group":
+      return groupOf(reading, resource, {});
+    default:
+      return memberOf(reading, resource, {});
+  }
+}
+
+function ignore({ problems }: Reading, problem: Problem): undefined {
+  problems.push(problem);
+  return undefined;
+}
+
+function memberOf(reading: Reading, resource: ConfiguredResource, position: Position): Primitive | undefined {
+  const { id, config } = resource;
+  const { template } = config.attributes;
+  if (config.name !== "primitive") return ignore(reading, unknownKind(config));
+  if (template !== undefined && !reading.templates.has(template)) {
+    const text = `Resource "${id}" is ignored, because its template "${template}" does not exist. Create the template or remove the reference.`;
+    return ignore(reading, errorIn(id, "template-unknown", text));
+  }
+  return primitiveOf(reading.environment, resource, position);
+}
+
+function groupOf(reading: Reading, resource: ConfiguredResource, position: Position): Group | undefined {
+  const { id, config, meta } = resource;
+  const members = resource.children.flatMap((member) => memberOf(reading, member, position) ?? []);
+  if (members.length === 0) {
+    return ignore(reading, errorIn(id, "group-empty", `Group "${id}" has no members, so it is ignored.`));
+  }
+
+  // A clone's `ordered` is inherited like any other meta attribute.
+  const ordered = parseBoolean(meta.get("ordered")) ?? true;
+  const colocated = parseBoolean(meta.get("collocated")) ?? true;
+  const settings = settingsOf(reading.environment, meta, position);
+  return { kind: "group", id, element: config, meta, settings, members, ordered, colocated };
+}
+
+function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefined {
+  const { id, config, meta, children } = resource;
+  const position = { cloned: true, promotable: isTrue(meta.get("promotable")) };
+
+  const [inner] = children;
+  const content = inner && (inner.config.name === "group" ? groupOf : memberOf)(reading, inner, position);
+  if (content === undefined) {
+    return ignore(reading, errorIn(id, "clone-empty", `Clone "${id}" has nothing to clone, so it is ignored.`));
+  }
+
+  const canBeUnique = primitivesWithin(content).every(({ agent }) => PARAMETERIZED.has(agent.class));
+  const settings = settingsOf(reading.environment, meta, position);
+  return { kind: "clone", id, element: config, meta, settings, content, pool: clonePoolOf(meta, canBeUnique) };
+}
+
+/** Appends the connections of guest nodes. A cloned machine cannot be one, because its copies would share a name. */
+function withGuests({ environment }: Reading, resources: readonly Definition[]): readonly Definition[] {
+  const machines = resources
+    .filter(({ kind }) => kind === "primitive" || kind === "group")
+    .flatMap(primitivesWithin)
+    .filter(({ meta }) => meta.has("remote-node"));
+  if (machines.length === 0) return resources;
+
+  const taken = new Set(resources.flatMap((resource) => [resource, ...primitivesWithin(resource)]).map(({ id }) => id));
+  const connections = machines.flatMap((machine) => {
+    const connection = guestConnectionOf(environment, machine);
+    if (connection === undefined || taken.has(connection.id)) return [];
+    taken.add(connection.id);
+    return [connection];
+  });
+  return [...resources, ...connections];
+}
+
+function checkReferences(reading: Reading, written: Element): void {
+  const reference = written.attributes["template"];
+  const template = reference === undefined ? undefined : reading.templates.get(reference);
+  reading.problems.push(...foreignSetProblems(template === undefined ? written : withTemplate(written, template)));
+  for (const child of written.children) if (isResource(child)) checkReferences(reading, child);
+}
+
+function checkPrimitives({ problems }: Reading, primitives: readonly Primitive[]): void {
+  const ids = new Set(primitives.map(({ id }) => id));
+  for (const primitive of primitives) problems.push(...primitiveProblems(primitive, ids));
+}

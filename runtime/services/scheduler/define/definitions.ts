@@ -1,0 +1,167 @@
+// Resources as configured, with templates, defaults and inheritance resolved. Nothing here depends on the status section.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Properties } from "../../../model/cib/properties.ts";
+import type { RuleInput } from "../../../model/values/rule.ts";
+import type { PlacedRole, Problem, ScheduleOptions } from "../result.ts";
+
+export type Role = PlacedRole;
+export type Values = ReadonlyMap<string, string>;
+
+export interface Agent {
+  readonly class: string;
+  readonly provider?: string | undefined;
+  readonly type: string;
+}
+
+/** The meta attributes that the scheduler interprets, with their defaults. */
+export interface Settings {
+  /** False for is-managed=false, and in maintenance. */
+  readonly managed: boolean;
+  /** The resource or the cluster is in maintenance. */
+  readonly maintenance: boolean;
+  /** The highest role that target-role permits; absent if it sets no limit. */
+  readonly roleLimit?: "Stopped" | "Unpromoted" | undefined;
+  readonly priority: number;
+  readonly stickiness: number;
+  /** INFINITY if there is none. */
+  readonly migrationThreshold: number;
+  /** 0: failures never expire. */
+  readonly failureTimeoutMs: number;
+  readonly multipleActive: "stop_start" | "stop_only" | "block" | "stop_unexpected";
+  readonly requires: "nothing" | "quorum" | "fencing" | "unfencing";
+  readonly allowMigrate: boolean;
+  readonly critical: boolean;
+  readonly allowUnhealthyNodes: boolean;
+}
+
+export type OnFail = "ignore" | "block" | "stop" | "demote" | "restart" | "fence" | "standby" | "restart-container";
+
+/** An operation with its defaults applied. */
+export interface Operation {
+  readonly name: string;
+  readonly intervalMs: number;
+  readonly role?: Role | undefined;
+  readonly timeoutMs: number;
+  readonly onFail: OnFail;
+  readonly enabled: boolean;
+  /** Its meta attributes, which agents receive as CRM_meta_NAME. timeout, interval and start-delay are in milliseconds. */
+  readonly meta: Values;
+  /** Before its first run, by start-delay or interval-origin. */
+  readonly startDelayMs: number;
+  /** Absent for an operation that is not configured. */
+  readonly element?: Element | undefined;
+}
+
+interface Common {
+  readonly id: string;
+  /** For an implicit resource, a synthesized element. */
+  readonly element: Element;
+  /** Effective meta attributes, inherited ones included. */
+  readonly meta: Values;
+  readonly settings: Settings;
+}
+
+/** All instances of a cloned primitive share one definition. */
+export interface Primitive extends Common {
+  readonly kind: "primitive";
+  readonly agent: Agent;
+  /** The enclosing definitions' elements, innermost first. */
+  readonly ancestors: readonly Element[];
+  /** Its parameters where no rule about a node holds. Use `parametersOf`. */
+  readonly parameters: Values;
+  readonly hasParameterRules: boolean;
+  /** The configured operations, disabled ones included, without a node's rules. */
+  readonly operations: readonly Operation[];
+  readonly utilization: ReadonlyMap<string, number>;
+  readonly isFenceDevice: boolean;
+  /** It is a fence device with provides=unfencing. */
+  readonly unfences: boolean;
+  /** Set for a connection resource: the name of the remote or guest node that it connects to. */
+  readonly connectsTo?: string | undefined;
+  /** For a remote node's connection: its reconnect_interval, which is also its failure timeout. Otherwise 0. */
+  readonly reconnectMs: number;
+  /** Id of the primitive in which it runs: a guest's machine, a bundle's container, or the `container` meta attribute. */
+  readonly hostedBy?: string | undefined;
+  /** Set for the resources that a bundle or remote-node implies. */
+  readonly implicit?: "address" | "container" | "connection" | undefined;
+}
+
+export interface Group extends Common {
+  readonly kind: "group";
+  readonly members: readonly Primitive[];
+  readonly ordered: boolean;
+  readonly colocated: boolean;
+}
+
+/** How many copies a clone or bundle has, and how they relate. */
+export interface Pool {
+  /** Absent if it defaults to the number of nodes. */
+  readonly size?: number | undefined;
+  /** It was meant to be unique but cannot be, so its size is at most the number of nodes. */
+  readonly forcedAnonymous?: boolean;
+  readonly perNode: number;
+  /** clone-min. */
+  readonly minimum: number;
+  readonly promotable: boolean;
+  readonly promotedMax: number;
+  readonly promotedPerNode: number;
+  readonly unique: boolean;
+  readonly notify: boolean;
+  readonly ordered: boolean;
+  readonly interleave: boolean;
+}
+
+export interface Clone extends Common {
+  readonly kind: "clone";
+  readonly content: Primitive | Group;
+  readonly pool: Pool;
+}
+
+export interface Replica {
+  /** Its IP address, which the content receives as pcmk_external_ip. */
+  readonly ip?: string | undefined;
+  readonly address?: Primitive | undefined;
+  readonly container: Primitive;
+  /** Present if the bundle has a primitive. */
+  readonly connection?: Primitive | undefined;
+}
+
+export interface Bundle extends Common {
+  readonly kind: "bundle";
+  readonly replicas: readonly Replica[];
+  /** Runs on each replica's guest node. */
+  readonly content?: Primitive | undefined;
+  readonly pool: Pool;
+}
+
+export type Definition = Primitive | Group | Clone | Bundle;
+
+/** What applies to every resource. */
+export interface Environment {
+  readonly options: ScheduleOptions;
+  readonly nowEpochSeconds: number;
+  readonly properties: Properties;
+  /** The <configuration>, upgraded to the newest schema. */
+  readonly configuration: Element;
+  /** For rules and attribute sets: the time and the resolver. */
+  readonly ruleInput: RuleInput;
+  /** Fencing is enabled, and some resource provides or requires unfencing. */
+  readonly usesUnfencing: boolean;
+}
+
+export interface Definitions extends Environment {
+  /** With the upgraded configuration. */
+  readonly cib: Element;
+  /** When a date rule of a property, resource or operation next changes its result. */
+  readonly changesAtEpochSeconds?: number | undefined;
+  /** The top-level resources in configuration order, with the implicit connections of guest nodes. */
+  readonly resources: readonly Definition[];
+  readonly problems: readonly Problem[];
+}
+
+/** What rules need to know of a node. Observed nodes satisfy it. */
+export interface NodeValues {
+  readonly name: string;
+  readonly attributes: Values;
+}

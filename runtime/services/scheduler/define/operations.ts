@@ -1,0 +1,202 @@
+// Operations with their defaults: timeout, start delay, role and failure policy.
+
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { flatMap } from "../../../kernel/objects.ts";
+import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { parseInstant } from "../../../model/values/iso8601.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+import type { Environment, NodeValues, OnFail, Operation, Primitive } from "./definitions.ts";
+import { parametersOf } from "./parameters.ts";
+import { parseRole } from "./roles.ts";
+import { choiceOf } from "./settings.ts";
+
+/** Pacemaker's default, on which configurations that give an operation no timeout rely. */
+const DEFAULT_TIMEOUT_MS = 20_000;
+/** An <op> with the old name "migrate" configures both. */
+const MIGRATIONS = new Set(["migrate_to", "migrate_from"]);
+const POLICIES = ["ignore", "block", "stop", "demote", "restart", "fence", "standby", "restart-container"] as const;
+
+/** Each primitive's operations that are not configured, by interval and name. */
+const defaulted = new WeakMap<Primitive, Map<string, Operation>>();
+
+/** The configured operation, or one made of the defaults. */
+export function operationOf(
+  environment: Environment,
+  primitive: Primitive,
+  name: string,
+  intervalMs: number,
+  node?: NodeValues,
+): Operation {
+  const configured =
+    findOperation(primitive.operations, name, intervalMs) ??
+    (MIGRATIONS.has(name) ? findOperation(primitive.operations, "migrate", intervalMs) : undefined);
+  // Only a fence device's parameters, which may differ by node, affect an operation.
+  if (node !== undefined && primitive.isFenceDevice && primitive.hasParameterRules) {
+    return withDefaults(environment, primitive, { name, intervalMs, element: configured?.element }, node);
+  }
+  if (configured?.name === name && !borrows(configured)) return configured;
+
+  const known = defaulted.get(primitive) ?? new Map<string, Operation>();
+  const key = intervalMs === 0 ? name : `${intervalMs} ${name}`;
+  const operation =
+    known.get(key) ?? withDefaults(environment, primitive, { name, intervalMs, element: configured?.element });
+  defaulted.set(primitive, known.set(key, operation));
+  return operation;
+}
+
+/** The <op> elements of a primitive whose `operations` are still empty. */
+export function readOperations(environment: Environment, primitive: Primitive): Operation[] {
+  const lists = primitive.element.children.filter(({ name }) => name === "operations");
+  const elements = flatMap(lists, (list) => environment.ruleInput.resolve(list)?.children ?? []);
+
+  return elements
+    .filter(({ name }) => name === "op")
+    .map((element) => {
+      const { name = "", interval } = element.attributes;
+      return withDefaults(environment, primitive, { name, intervalMs: parseIntervalMs(interval), element });
+    });
+}
+
+/** An enabled one is preferred. */
+export function findOperation(
+  operations: readonly Operation[],
+  name: string,
+  intervalMs: number,
+): Operation | undefined {
+  let disabled: Operation | undefined;
+  for (const operation of operations) {
+    if (operation.name !== name || operation.intervalMs !== intervalMs) continue;
+    if (operation.enabled) return operation;
+    disabled ??= operation;
+  }
+  return disabled;
+}
+
+interface Slot {
+  readonly name: string;
+  readonly intervalMs: number;
+  readonly element: Element | undefined;
+}
+
+function isProbe({ name, intervalMs }: Pick<Slot, "name" | "intervalMs">): boolean {
+  return name === "monitor" && intervalMs === 0;
+}
+
+/** Whether an operation takes a default from the primitive's monitors. */
+function borrows(operation: Operation): boolean {
+  return isProbe(operation) || operation.name === "demote";
+}
+
+function withDefaults(environment: Environment, primitive: Primitive, slot: Slot, node?: NodeValues): Operation {
+  const { name, intervalMs, element } = slot;
+  const meta = writtenMeta(environment, primitive, slot);
+  const timeoutMs = parseIntervalMs(deviceTimeout(environment, primitive, slot, node) ?? meta.get("timeout"));
+  const startDelayMs = startDelayOf(environment, meta, intervalMs);
+
+  meta.set("timeout", `${timeoutMs || DEFAULT_TIMEOUT_MS}`);
+  if (startDelayMs !== undefined) meta.set("start-delay", `${startDelayMs}`);
+  if (intervalMs > 0) meta.set("interval", `${intervalMs}`);
+  else meta.delete("interval");
+
+  if (name === "demote" && !meta.has("on-fail")) inheritPromotedPolicy(primitive, meta);
+  if (!isPolicyAllowed(slot, meta)) meta.delete("on-fail");
+
+  const { role: writtenRole, enabled } = element?.attributes ?? {};
+  const role = parseRole(writtenRole);
+  return {
+    name,
+    intervalMs,
+    role,
+    timeoutMs: timeoutMs || DEFAULT_TIMEOUT_MS,
+    onFail: policyOf(environment, primitive, name, meta.get("on-fail")),
+    enabled: (parseBoolean(enabled) ?? true) && (writtenRole === undefined || role !== undefined),
+    meta,
+    startDelayMs: startDelayMs ?? 0,
+    element,
+  };
+}
+
+/** By precedence: the attributes of the <op>, its meta attributes, for a probe the monitor's timeout, and the defaults. */
+function writtenMeta(environment: Environment, primitive: Primitive, slot: Slot): Map<string, string> {
+  const meta = new Map<string, string>();
+  const attributes = slot.element?.attributes ?? {};
+  for (const name of Object.keys(attributes).sort()) if (name !== "id") meta.set(name, attributes[name] ?? "");
+
+  const addSets = (owner: Element | undefined): void => {
+    if (owner === undefined || owner.children.length === 0) return;
+    const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = environment.ruleInput;
+    const { class: resourceClass, provider, type } = primitive.agent;
+    const input = { nowEpochSeconds, zoneMinutes, resolve, changesAt, resourceClass, provider, type, operation: slot };
+    for (const [name, value] of valuesOf(owner, "meta_attributes", input)) if (!meta.has(name)) meta.set(name, value);
+  };
+
+  addSets(slot.element);
+  const borrowed = isProbe(slot) ? mostFrequentMonitor(primitive)?.element?.attributes["timeout"] : undefined;
+  if (borrowed !== undefined && !meta.has("timeout")) meta.set("timeout", borrowed);
+  addSets(childNamed(environment.configuration, "op_defaults"));
+  return meta;
+}
+
+function mostFrequentMonitor({ operations }: Primitive): Operation | undefined {
+  const monitors = operations.filter(
+    ({ name, intervalMs, enabled }) => name === "monitor" && intervalMs > 0 && enabled,
+  );
+  return monitors.sort((first, second) => first.intervalMs - second.intervalMs)[0];
+}
+
+/** Starting or probing a fence device runs its monitor action. */
+function deviceTimeout(
+  environment: Environment,
+  primitive: Primitive,
+  slot: Slot,
+  node?: NodeValues,
+): string | undefined {
+  if (!primitive.isFenceDevice || !(slot.name === "start" || isProbe(slot))) return undefined;
+  return parametersOf(environment, primitive, node).get("pcmk_monitor_timeout");
+}
+
+function startDelayOf({ ruleInput }: Environment, meta: Map<string, string>, intervalMs: number): number | undefined {
+  const delay = meta.get("start-delay");
+  if (delay !== undefined) return parseIntervalMs(delay);
+
+  const origin = meta.get("interval-origin");
+  const originEpochSeconds = origin === undefined ? undefined : parseInstant(origin, ruleInput.zoneMinutes);
+  if (originEpochSeconds === undefined || intervalMs < 1000) return undefined;
+  const intervalSeconds = Math.round(intervalMs / 1000);
+  const sinceSeconds = (ruleInput.nowEpochSeconds - originEpochSeconds) % intervalSeconds;
+  return (sinceSeconds <= 0 ? Math.abs(sinceSeconds) : intervalSeconds - sinceSeconds) * 1000;
+}
+
+/** A failed demotion is treated like a failure in the promoted role. */
+function inheritPromotedPolicy({ operations }: Primitive, meta: Map<string, string>): void {
+  for (const { name, role, intervalMs, enabled, element } of operations) {
+    const policy = element?.attributes["on-fail"];
+    if (name !== "monitor" || role !== "Promoted" || intervalMs === 0 || !enabled) continue;
+    if (policy !== undefined && policy.toLowerCase() !== "demote") meta.set("on-fail", policy);
+  }
+}
+
+function isPolicyAllowed({ name, intervalMs }: Slot, meta: Map<string, string>): boolean {
+  const policy = meta.get("on-fail")?.toLowerCase();
+  if (policy === "stop") return name !== "stop";
+  if (policy !== "demote") return true;
+  return name === "promote" || (name === "monitor" && intervalMs > 0 && parseRole(meta.get("role")) === "Promoted");
+}
+
+function policyOf(
+  { properties }: Environment,
+  { hostedBy }: Primitive,
+  name: string,
+  text: string | undefined,
+): OnFail {
+  const policy = text === "nothing" ? "ignore" : choiceOf(POLICIES, text);
+  if (policy === "fence" && !properties.fencingEnabled) return "stop";
+  // A node in standby would still have to stop the resource.
+  const isFutile = policy === "standby" && name === "stop";
+  if (policy !== undefined && policy !== "restart-container" && !isFutile) return policy;
+
+  if (hostedBy !== undefined) return "restart-container";
+  if (name === "stop") return properties.fencingEnabled ? "fence" : "block";
+  return "restart";
+}

@@ -1,0 +1,98 @@
+// The meaning of meta attributes: a resource's settings and a clone's pool, with their defaults.
+
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { INFINITY, leadingInteger, parseScore } from "../../../model/values/score.ts";
+import { isTrue, parseBoolean } from "../../../model/values/text.ts";
+import type { Environment, Pool, Settings, Values } from "./definitions.ts";
+import { parseRole } from "./roles.ts";
+
+/** What the defaults depend on. */
+export interface Traits {
+  /** It is, or is inside, a clone or a bundle's content. */
+  readonly cloned?: boolean | undefined;
+  readonly promotable?: boolean | undefined;
+  readonly isFenceDevice?: boolean;
+  /** It connects to a remote node that is no guest. */
+  readonly isRemote?: boolean;
+}
+
+/** The limit of validation, which also keeps a damaged CIB from exhausting memory. */
+const MAX_COUNT = 10_000;
+const MULTIPLE_ACTIVE = ["stop_start", "stop_only", "block", "stop_unexpected"] as const;
+const REQUIREMENTS = ["nothing", "quorum", "fencing", "unfencing"] as const;
+
+/** The choice that a text names, in any case. */
+export function choiceOf<T extends string>(choices: readonly T[], text: string | undefined): T | undefined {
+  if (text === undefined) return undefined;
+  const wanted = text.toLowerCase();
+  return choices.find((choice) => choice === wanted);
+}
+
+export function settingsOf(environment: Environment, meta: Values, traits: Traits): Settings {
+  const score = (name: string): number | undefined => {
+    const text = meta.get(name);
+    return text === undefined ? undefined : parseScore(text, environment.properties.colors);
+  };
+  const maintenance = environment.properties.maintenance || isTrue(meta.get("maintenance"));
+  const threshold = score("migration-threshold") ?? 0;
+
+  return {
+    managed: !maintenance && (parseBoolean(meta.get("is-managed")) ?? true),
+    maintenance,
+    roleLimit: roleLimitOf(meta, traits),
+    priority: score("priority") ?? 0,
+    stickiness: score("resource-stickiness") ?? (traits.cloned === true ? 1 : 0),
+    migrationThreshold: threshold > 0 ? threshold : INFINITY,
+    failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
+    multipleActive: choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? "stop_start",
+    requires: requirementOf(environment, meta, traits),
+    allowMigrate: parseBoolean(meta.get("allow-migrate")) ?? traits.isRemote === true,
+    critical: parseBoolean(meta.get("critical")) ?? true,
+    allowUnhealthyNodes: isTrue(meta.get("allow-unhealthy-nodes")),
+  };
+}
+
+function roleLimitOf(meta: Values, { promotable }: Traits): Settings["roleLimit"] {
+  const role = parseRole(meta.get("target-role"));
+  return role === "Stopped" || (role === "Unpromoted" && promotable === true) ? role : undefined;
+}
+
+function requirementOf({ properties, usesUnfencing }: Environment, meta: Values, traits: Traits): Settings["requires"] {
+  const written = choiceOf(REQUIREMENTS, meta.get("requires"));
+  if (written === "nothing" || written === "quorum") return written;
+  if (!properties.fencingEnabled) return "quorum";
+
+  // A device that waited for unfencing could never provide it.
+  if (traits.isFenceDevice === true) return written === "fencing" ? written : "quorum";
+  if (written !== undefined) return written;
+  if (traits.isRemote === true) return "quorum";
+  return usesUnfencing ? "unfencing" : "fencing";
+}
+
+/** A whole number that is not negative; 0 if it is malformed. */
+export function countOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : Math.min(Math.max(0, leadingInteger(text) ?? 0), MAX_COUNT);
+}
+
+/** `canBeUnique`: every agent inside takes parameters, and so can tell two copies on one node apart. */
+export function clonePoolOf(meta: Values, canBeUnique: boolean): Pool {
+  const count = (name: string): number | undefined => countOf(meta.get(name));
+  const perNode = count("clone-node-max") ?? 1;
+  const wantsUnique = parseBoolean(meta.get("globally-unique")) ?? perNode > 1;
+  const unique = wantsUnique && canBeUnique;
+  const promotable = isTrue(meta.get("promotable"));
+
+  return {
+    size: count("clone-max"),
+    forcedAnonymous: wantsUnique && !unique,
+    perNode: unique ? perNode : Math.min(perNode, 1),
+    minimum: count("clone-min") ?? 0,
+    promotable,
+    promotedMax: promotable ? (count("promoted-max") ?? count("master-max") ?? 1) : 0,
+    promotedPerNode: promotable ? (count("promoted-node-max") ?? count("master-node-max") ?? 1) : 0,
+    unique,
+    notify: isTrue(meta.get("notify")),
+    ordered: isTrue(meta.get("ordered")),
+    interleave: isTrue(meta.get("interleave")),
+  };
+}

@@ -1,0 +1,52 @@
+// Reports the steps that a cycle of mandatory orderings keeps out of a plan.
+
+import { given } from "../../../kernel/objects.ts";
+import type { Cluster, Event, Ordering } from "../compile/cluster.ts";
+import { keyOf } from "../graph/names.ts";
+import type { Task } from "../order/plan.ts";
+import type { Reason } from "../result.ts";
+import type { RoleStep } from "../steps/step.ts";
+import type { Omissions } from "./decisions.ts";
+
+const MAX_NAMED = 4;
+
+export function reportCycles({ orderings }: Cluster, cyclic: readonly Task[]): Omissions {
+  const steps = cyclic.filter((task) => task.kind === "role");
+  if (steps.length === 0) return { problems: [], dropped: new Map() };
+
+  const stuck = new Set(steps.map(({ instance, operation }) => `${instance.index} ${operation}`));
+  const keysOf = ({ subject, verb }: Event) => subject.rows.flat().map(({ index }) => `${index} ${verb}`);
+  const isStuck = (event: Event) => keysOf(event).some((key) => stuck.has(key));
+  const suspects = orderings.filter(
+    ({ kind, first, then }) => kind === "mandatory" && isStuck(then) && first.some(isStuck),
+  );
+  const awaited = new Map(suspects.flatMap((ordering) => keysOf(ordering.then).map((key) => [key, ordering])));
+
+  const named = steps.slice(0, MAX_NAMED).map((step) => keyOf(step).operationKey);
+  const more = steps.length > MAX_NAMED ? ` and ${steps.length - MAX_NAMED} more` : "";
+  const cut = steps.length === 1 ? "1 action is" : `${steps.length} actions are`;
+  const constraints = [...new Set(suspects.map(({ origin }) => origin.constraint))];
+  const advice =
+    constraints.length === 0
+      ? "Check the order constraints between them."
+      : `Change or remove one of these constraints: ${constraints.join(", ")}.`;
+  const text = `${named.join(", ")}${more} wait for each other, so ${cut} left out of the plan. ${advice}`;
+  const element = constraints[0] ?? steps[0]?.instance.service.id;
+
+  return {
+    problems: [{ severity: "error", code: "order-circle", ...given({ element }), text }],
+    dropped: new Map(
+      steps.map((step) => [step, cycleReason(step, awaited.get(`${step.instance.index} ${step.operation}`))]),
+    ),
+  };
+}
+
+function cycleReason({ instance }: RoleStep, ordering: Ordering | undefined): Reason {
+  const first = ordering?.first[0];
+  if (ordering === undefined || first === undefined)
+    return { code: "order-circle", text: "it would wait for a cycle of order constraints", resource: instance.id };
+
+  const { constraint } = ordering.origin;
+  const text = `it would wait for ${first.verb} of ${first.subject.id} (order ${constraint}), and the order constraints form a cycle there`;
+  return { code: "order-circle", text, resource: first.subject.id, constraint };
+}

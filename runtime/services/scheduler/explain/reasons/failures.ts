@@ -1,0 +1,90 @@
+// Reasons that lie in the operation history: failures, fail counts and changed definitions.
+
+import { given } from "../../../../kernel/objects.ts";
+import { ocfResultText } from "../../../../model/cib/ocf-codes.ts";
+import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
+import { oneLine } from "../../../../model/one-line.ts";
+import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
+import { formatScore, INFINITY } from "../../../../model/values/score.ts";
+import type { Cluster } from "../../compile/cluster.ts";
+import { changeOf } from "../../define/changes.ts";
+import { parametersOf } from "../../define/parameters.ts";
+import { digestText, filterForDigest } from "../../digest-text.ts";
+import type { Fact, Failure, Instance, Node } from "../../observe/state.ts";
+import type { Reason } from "../../result.ts";
+
+const TIMED_OUT = 2;
+/** `systole status` shows the full exit reason. */
+const MAX_EXIT_REASON_CHARACTERS = 300;
+/** The operations whose digests tell with which parameters a resource runs. */
+const CONFIGURING: ReadonlySet<string | undefined> = new Set(["start", "monitor", "promote", "migrate_from"]);
+
+function formatError({ result, status, entry }: Failure): string {
+  const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result);
+  const exitReason = oneLine(entry.attributes["exit-reason"] ?? "", MAX_EXIT_REASON_CHARACTERS).replace(/\.$/, "");
+  return exitReason === "" ? kind : `${exitReason} (${kind})`;
+}
+
+export function failureReason(node: Node, failure: Failure): Reason {
+  const { operation, intervalMs, entry } = failure;
+  const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
+  const what = operation === "monitor" && intervalMs === 0 ? "probe" : `${operation}${every}`;
+  return {
+    code: "failed",
+    text: `its ${what} failed on ${node.name}: ${formatError(failure)}`,
+    node: node.name,
+    ...given({ element: entry.attributes["id"] }),
+  };
+}
+
+/** The failure that an instance has yet to recover from. */
+export function openFailure({ facts }: Instance): Reason | undefined {
+  const fact = facts.find(({ failed }) => failed !== undefined);
+  return fact?.failed && failureReason(fact.node, fact.failed.failure);
+}
+
+export function failCountReason(cluster: Cluster, { id, primitive }: Instance, fact: Fact): Reason {
+  const { node, failCount: count, lastFailureEpochSeconds: lastFailure } = fact;
+  const { migrationThreshold: threshold, failureTimeoutMs } = primitive.settings;
+  const expiresInSeconds =
+    failureTimeoutMs > 0 && lastFailure !== undefined
+      ? lastFailure + millisecondsToSeconds(failureTimeoutMs) + 1 - cluster.definitions.nowEpochSeconds
+      : undefined;
+  const last = cluster.failures.findLast((entry) => entry.instance.primitive === primitive && entry.node === node);
+
+  const details = [
+    ...(count >= INFINITY ? [] : [`migration-threshold ${formatScore(threshold)}`]),
+    ...(expiresInSeconds === undefined ? [] : [`expires in ${formatRoughDuration(expiresInSeconds)}`]),
+    ...(last === undefined ? [] : [`last error: ${formatError(last.failure)}`]),
+  ];
+  const often = count >= INFINITY ? "" : ` ${count} ${count === 1 ? "time" : "times"}`;
+  const text = `${id} has failed on ${node.name}${often}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
+  return { code: "failures", text, resource: id, node: node.name, count, threshold, ...given({ expiresInSeconds }) };
+}
+
+/** Names what has changed as precisely as the digests in the history allow. */
+export function changeReason({ definitions }: Cluster, { primitive }: Instance, fact: Fact): Reason {
+  if (fact.agentChanged === true)
+    return { code: "agent-changed", text: "its agent has changed", resource: primitive.id };
+
+  const attributes = fact.history?.children.find(
+    (entry) =>
+      CONFIGURING.has(entry.attributes["operation"]) &&
+      Number(entry.attributes["interval"] ?? 0) === 0 &&
+      changeOf(definitions, primitive, fact.node, entry) !== "none",
+  )?.attributes;
+  const about = { code: "parameters-changed", resource: primitive.id, ...given({ element: attributes?.["id"] }) };
+  const recorded = attributes?.["op-digest"];
+  if (recorded === RESTART_REQUESTED) return { ...about, text: "a restart was asked for" };
+
+  const parameters = [...filterForDigest(parametersOf(definitions, primitive, fact.node))];
+  const digestWithout = (name: string) =>
+    definitions.options.md5Hex(digestText(new Map(parameters.filter(([other]) => other !== name))));
+  const added = parameters.find(([name]) => digestWithout(name) === recorded)?.[0];
+  if (added !== undefined) return { ...about, text: `its parameter ${added} was added since it was started` };
+
+  const names = fact.changed === "restart" ? [...new Set(attributes?.["op-force-restart"]?.match(/\S+/g))] : [];
+  const which =
+    names.length === 0 ? "its parameters have" : `a parameter that it takes only at start (${names.join(", ")}) has`;
+  return { ...about, text: `${which} changed since it was started` };
+}

@@ -1,0 +1,82 @@
+// Reasons that lie in a node: why it is unavailable, and why it is fenced.
+
+import { given } from "../../../../kernel/objects.ts";
+import { formatScore } from "../../../../model/values/score.ts";
+import { compareNames } from "../../../../model/values/text.ts";
+import type { Cluster } from "../../compile/cluster.ts";
+import type { Distrust, Node } from "../../observe/state.ts";
+import type { Unavailability } from "../../place/placement.ts";
+import type { Reason } from "../../result.ts";
+import { nodeAttributeElement, withElement } from "./elements.ts";
+
+export function unavailableReason(cluster: Cluster, node: Node, state: Unavailability): Reason {
+  const { name } = node;
+  const reason = (code: string, text: string): Reason => ({ code, text, node: name });
+  const byAttribute = (code: string, attribute: string): Reason =>
+    withElement(reason(code, `${name} is in ${attribute}`), nodeAttributeElement(cluster, node, attribute));
+
+  switch (state) {
+    case "unclean":
+      return reason("node-unclean", `${name} was lost or is broken, and has to be fenced`);
+    case "pending":
+      return reason("node-pending", `${name} is still joining the cluster`);
+    case "maintenance":
+      return byAttribute("node-maintenance", "maintenance");
+    case "standby":
+      if (node.standby === "attribute") return byAttribute("node-standby", "standby");
+      return reason("node-fail-standby", `a failure with on-fail=standby put ${name} in standby`);
+    case "leaving":
+      return node.kind === "member" ? reason("node-shutdown", `${name} is shutting down`) : unlinked(cluster, node);
+    case "offline":
+    case "host-stopped":
+      return node.presence === "online" ? unlinked(cluster, node) : reason("node-offline", `${name} is offline`);
+  }
+}
+
+function unlinked({ links }: Cluster, node: Node): Reason {
+  const text = `${node.name} is not reached, as its connection is to be stopped`;
+  return { code: "node-offline", text, node: node.name, ...given({ resource: links.get(node)?.connection.id }) };
+}
+
+export function healthReason(cluster: Cluster, node: Node, score: number): Reason {
+  const names = [...node.attributes.keys()].filter((name) => name.startsWith("#health")).sort(compareNames);
+  const values = names.map((name) => `${name}=${node.attributes.get(name)}`);
+  const strategy = `node-health-strategy ${cluster.definitions.properties.healthStrategy}`;
+  const details = values.length === 0 ? strategy : `${strategy}: ${values.join(", ")}`;
+
+  return {
+    code: "node-health",
+    text: `the health of ${node.name} counts ${formatScore(score)} (${details})`,
+    node: node.name,
+    score,
+    ...given({ element: names.map((name) => nodeAttributeElement(cluster, node, name)).find(Boolean) }),
+  };
+}
+
+type Wording = readonly [code: string, text: (node: string, resource: string) => string];
+
+const DISTRUSTS: Readonly<Record<Distrust["kind"], Wording>> = {
+  lost: ["node-lost", (node) => `${node} was lost and may still run resources`],
+  "manager-lost": ["manager-lost", (node) => `the cluster manager on ${node} no longer answers`],
+  "never-seen": ["node-unseen", (node) => `${node} was never seen, so nobody knows what runs there`],
+  refused: ["node-banned", (node) => `${node} may not be a member of this cluster`],
+  requested: ["requested", (node) => `somebody asked for ${node} to be fenced`],
+  "pending-too-long": ["join-timeout", (node) => `${node} did not finish joining in time (node-pending-timeout)`],
+  "no-quorum": ["no-quorum", () => "this partition has no quorum (no-quorum-policy fence)"],
+  "connection-lost": ["remote-lost", (node) => `the connection to ${node} cannot be restored`],
+  "host-failed": ["guest-failed", (node, host) => `${host}, in which ${node} runs, failed or was lost`],
+  "still-active": ["active-on-lost-node", (node, id) => `${id} may still run on ${node}, which cannot be reached`],
+  "failed-operation": [
+    "resource-failed",
+    (node, id) => `${id} failed on ${node} in a way that calls for fencing (a failed stop, or on-fail=fence)`,
+  ],
+  "ticket-lost": ["ticket", (node) => `a ticket was lost (loss-policy fence) while its resource ran on ${node}`],
+};
+
+export function distrustReason({ links }: Cluster, node: Node, distrust: Distrust): Reason {
+  // A guest is fenced through its host, whatever has failed.
+  const host = links.get(node)?.host;
+  const [code, text] = DISTRUSTS[host === undefined ? distrust.kind : "host-failed"];
+  const resource = (host ?? ("instance" in distrust ? distrust.instance : undefined))?.id;
+  return { code, text: text(node.name, resource ?? ""), node: node.name, ...given({ resource }) };
+}

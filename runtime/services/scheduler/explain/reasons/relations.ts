@@ -1,0 +1,137 @@
+// Reasons that lie in a constraint, or in the order of a group.
+
+import type { Element } from "../../../../kernel/cib/element.ts";
+import { childNamed } from "../../../../kernel/cib/element.ts";
+import { given } from "../../../../kernel/objects.ts";
+import { formatRoughDuration } from "../../../../model/values/duration.ts";
+import { formatScore, INFINITY } from "../../../../model/values/score.ts";
+import { compareNames } from "../../../../model/values/text.ts";
+import type { Cluster, Colocation, Location, Origin, TicketDependency } from "../../compile/cluster.ts";
+import type { Role } from "../../define/definitions.ts";
+import type { Instance, Node, Service } from "../../observe/state.ts";
+import type { Attachment } from "../../place/placement.ts";
+import type { Reason } from "../../result.ts";
+import { assignmentOf, type Decisions } from "../decisions.ts";
+
+/** Above this, nodes are counted instead of named. */
+const MAX_NAMES = 4;
+
+function idsOf({ constraint, element }: Origin): Pick<Reason, "constraint" | "element"> {
+  return { constraint, ...given({ element }) };
+}
+
+function isSpecific(role: Role | undefined): role is "Promoted" | "Unpromoted" {
+  return role === "Promoted" || role === "Unpromoted";
+}
+
+export function locationReason(cluster: Cluster, location: Location, node: Node): Reason {
+  const { origin, role, changesAtEpochSeconds } = location;
+  const score = location.scores.get(node) ?? 0;
+  const expiresInSeconds = changesAtEpochSeconds && changesAtEpochSeconds - cluster.definitions.nowEpochSeconds;
+
+  const isBan = score <= -INFINITY;
+  const verb = isBan ? "forbids" : score < 0 ? "avoids" : score > 0 ? "prefers" : "allows";
+  const parts = [
+    `location ${origin.constraint} ${verb} ${node.name}`,
+    isSpecific(role) ? ` as ${role}` : "",
+    score >= INFINITY ? " (INFINITY)" : isBan || score === 0 ? "" : ` with ${score}`,
+    ruleText(cluster, origin, node),
+    expiresInSeconds === undefined ? "" : `, which its dates can change in ${formatRoughDuration(expiresInSeconds)}`,
+  ];
+  const about = { ...idsOf(origin), node: node.name, score, ...given({ expiresInSeconds }) };
+  return { code: isBan ? "location-ban" : "location", text: parts.join(""), ...about };
+}
+
+/** Names the rule, and the node's values of the attributes that it tests. */
+function ruleText({ definitions }: Cluster, origin: Origin, node: Node): string {
+  const constraint = childNamed(
+    childNamed(definitions.configuration, "constraints"),
+    "rsc_location",
+    origin.constraint,
+  );
+  const rule = constraint?.children
+    .map((part) => definitions.ruleInput.resolve?.(part) ?? part)
+    .find(({ name, attributes }) => name === "rule" && attributes["id"] === origin.element);
+  if (rule === undefined) return "";
+
+  const values = [...new Set(attributesIn(rule))].map(
+    (name) => `${name} is ${node.attributes.get(name) ?? "not set"} there`,
+  );
+  return ` by rule ${origin.element}${values.length === 0 ? "" : `, as ${values.join(" and ")}`}`;
+}
+
+function attributesIn({ name, attributes: { attribute }, children }: Element): string[] {
+  const isTested = name === "expression" && attribute !== undefined && !attribute.startsWith("#");
+  return [...(isTested ? [attribute] : []), ...children.flatMap(attributesIn)];
+}
+
+export function ticketReason({ ticket, role, origin: { constraint } }: TicketDependency): Reason {
+  const state = ticket.granted ? "is in standby" : "is not granted to this site";
+  const as = isSpecific(role) ? ` as ${role.toLowerCase()}` : "";
+  const text = `ticket ${ticket.id} ${state}, and ticket constraint ${constraint} makes it need that${as}`;
+  return { code: "ticket", text, ticket: ticket.id, constraint };
+}
+
+/** "is on n1", "is to be on n2", "is stopped". */
+function whereText(decisions: Decisions, instances: readonly Instance[], role?: Role): string {
+  const hasRole = (other: Role) => !isSpecific(role) || other === role;
+  const now = instances.flatMap(({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
+  const next = instances
+    .map((instance) => assignmentOf(decisions, instance))
+    .flatMap((assignment) => (hasRole(assignment.role) ? (assignment.node ?? []) : []));
+  if (next.length === 0) return isSpecific(role) ? "is nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
+
+  const names = [...new Set(next.map(({ name }) => name))].sort(compareNames);
+  const is = next.every((node) => now.includes(node)) ? "is" : "is to be";
+  return `${is} on ${names.length <= MAX_NAMES ? names.join(" and ") : `${names.length} nodes`}`;
+}
+
+/** An attachment's effect on the instance that follows. */
+export function attachmentReason(decisions: Decisions, attachment: Attachment): Reason {
+  if (attachment.kind === "colocation") return colocationReason(decisions, attachment.colocation);
+
+  const { kind, primary } = attachment;
+  const place = whereText(decisions, [primary]);
+  const group = primary.primitive.ancestors[0]?.attributes["id"];
+  const relation = kind === "group" ? `is after ${primary.id} in the group ${group}` : `belongs to ${primary.id}`;
+  return { code: "member", text: `it ${relation}, which ${place}`, resource: primary.id, score: INFINITY };
+}
+
+function colocationReason(decisions: Decisions, colocation: Colocation): Reason {
+  const { primary, primaryRole: role, score, attribute, origin } = colocation;
+  const isStrict = Math.abs(score) >= INFINITY;
+  const verb =
+    score >= 0 ? (isStrict ? "must be with" : "prefers to be with") : isStrict ? "must not be with" : "avoids";
+  const partner = isSpecific(role) ? `the ${role.toLowerCase()} instance of ${primary.id}` : primary.id;
+
+  // A bundle is where its containers are, but only its content has roles.
+  const isSeen = ({ service, primitive }: Instance) =>
+    service.definition.kind !== "bundle" || primitive.implicit === (isSpecific(role) ? undefined : "container");
+  const place = whereText(decisions, primary.rows.flat().filter(isSeen), role);
+  const by = attribute === "#uname" ? "" : `, by ${attribute}`;
+  return {
+    code: score >= 0 ? "colocation" : "anti-colocation",
+    text: `it ${verb} ${partner}, which ${place}${by} (colocation ${origin.constraint}, ${formatScore(score)})`,
+    resource: primary.id,
+    score,
+    ...idsOf(origin),
+  };
+}
+
+/** An attachment's effect on the instance that is followed. `change` is what it adds to the node's score. */
+export function dependentReason(
+  dependent: Instance | Service,
+  attachment: Attachment,
+  node: Node,
+  change: number,
+): Reason {
+  const colocation = attachment.kind === "colocation" ? attachment.colocation : undefined;
+  const { id } = colocation?.dependent ?? dependent;
+  const score = colocation?.score ?? INFINITY;
+
+  const aim = score >= 0 ? "is to be with it" : "is to keep away from it";
+  const preference = change > 0 === score >= 0 ? "prefers" : "avoids";
+  const source = colocation === undefined ? "" : ` (colocation ${colocation.origin.constraint}, ${formatScore(score)})`;
+  const text = `${id}, which ${aim}, ${preference} ${node.name}${source}`;
+  return { code: "dependent", text, resource: id, node: node.name, score, ...(colocation && idsOf(colocation.origin)) };
+}

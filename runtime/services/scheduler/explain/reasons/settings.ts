@@ -1,0 +1,100 @@
+// Reasons that lie in a cluster property or a meta attribute.
+
+import { commandLine } from "../../../../model/command-line.ts";
+import { isTrue } from "../../../../model/values/text.ts";
+import type { Cluster } from "../../compile/cluster.ts";
+import { isHalted } from "../../observe/queries.ts";
+import type { Instance } from "../../observe/state.ts";
+import type { Reason } from "../../result.ts";
+import { metaOrigin, propertyElement, withElement } from "./elements.ts";
+import { openFailure } from "./failures.ts";
+import { unavailableReason } from "./nodes.ts";
+import { ticketReason } from "./relations.ts";
+
+export function propertyReason(cluster: Cluster, code: string, option: string, text: string): Reason {
+  return withElement({ code, text, option }, propertyElement(cluster, option));
+}
+
+export function noQuorumReason(cluster: Cluster): Reason {
+  const text = `this partition has no quorum (no-quorum-policy ${cluster.definitions.properties.noQuorumPolicy})`;
+  return propertyReason(cluster, "no-quorum", "no-quorum-policy", text);
+}
+
+export function metaReason(cluster: Cluster, instance: Instance, name: string): Reason {
+  const { owner, element } = metaOrigin(cluster, instance, name);
+  const text = `${name} of ${owner} is ${instance.primitive.meta.get(name)}`;
+  return withElement({ code: name, text, option: name, resource: owner }, element);
+}
+
+export function removedReason({ id, service }: Instance): Reason {
+  if (service.orphan || service.pool === undefined)
+    return { code: "removed", text: "it is no longer configured", resource: id };
+  const text = `${service.id} has all of its ${service.pool.size} instances already (clone-max)`;
+  return { code: "clone-max", text, resource: service.id, option: "clone-max" };
+}
+
+export function multipleActiveReason(cluster: Cluster, instance: Instance): Reason {
+  const { id, active, primitive } = instance;
+  const policy = primitive.settings.multipleActive;
+  const names = active.map(({ node }) => node.name).join(", ");
+  if (policy === "stop_start" || policy === "stop_unexpected")
+    return { code: "multiple-active", text: `it is active on several nodes at once (${names})`, resource: id };
+
+  const text = `it is active on several nodes at once (${names}; multiple-active=${policy})`;
+  const { element } = metaOrigin(cluster, instance, "multiple-active");
+  return withElement({ code: "multiple-active", text, option: "multiple-active", resource: id }, element);
+}
+
+/** Why the cluster leaves an instance alone. Never empty. */
+export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
+  const { maintenance } = cluster.definitions.properties;
+  if (isHalted(cluster)) {
+    const element = propertyElement(cluster, "fencing-enabled");
+    const enabled = withElement(
+      { code: "no-fence-device", text: "fencing is enabled", option: "fencing-enabled" },
+      element,
+    );
+    return [{ ...enabled, text: `${enabled.text} and there is no fence device, so nothing is changed` }];
+  }
+  if (maintenance) return [propertyReason(cluster, "maintenance-mode", "maintenance-mode", "maintenance-mode is true")];
+
+  const node = instance.active.find((fact) => fact.node.maintenance)?.node;
+  if (node !== undefined) return [{ ...unavailableReason(cluster, node, "maintenance"), option: "maintenance" }];
+
+  const reasons = [...blockedReasons(cluster, instance), ...optionReasons(cluster, instance)];
+  if (reasons.length > 0) return reasons;
+  if (!instance.removed) return [{ code: "unmanaged", text: "what it belongs to or runs in is not managed" }];
+  const option = "stop-orphan-resources";
+  const text = `it is no longer configured, and ${option} is false`;
+  return [{ ...propertyReason(cluster, "removed", option, text), resource: instance.id }];
+}
+
+function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
+  const dependency = cluster.ticketDependencies.find(
+    ({ lossPolicy, ticket, subject }) =>
+      lossPolicy === "freeze" && (!ticket.granted || ticket.standby) && subject.rows.flat().includes(instance),
+  );
+  if (dependency !== undefined) {
+    const reason = ticketReason(dependency);
+    return [{ ...reason, text: `${reason.text}, and nothing may be done about it then (loss-policy=freeze)` }];
+  }
+
+  if (instance.frozen === "multiple-active") {
+    // In a group or bundle, one such member blocks all.
+    const culprit = [instance, ...instance.row.instances].find(({ active }) => active.length > 1) ?? instance;
+    const reason = multipleActiveReason(cluster, culprit);
+    return [culprit === instance ? reason : { ...reason, text: `${culprit.id} beside it: ${reason.text}` }];
+  }
+
+  const failure = instance.frozen === "failed" ? openFailure(instance) : undefined;
+  if (failure === undefined) return [];
+  const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
+  const text = `${failure.text}, and until that is cleaned up nothing is done with it (on-fail=block; ${cleanup})`;
+  return [{ ...failure, text }];
+}
+
+function optionReasons(cluster: Cluster, instance: Instance): Reason[] {
+  const { meta } = instance.primitive;
+  if (isTrue(meta.get("maintenance"))) return [metaReason(cluster, instance, "maintenance")];
+  return isTrue(meta.get("is-managed") ?? "true") ? [] : [metaReason(cluster, instance, "is-managed")];
+}

@@ -1,0 +1,81 @@
+// The cause of each task of a plan.
+
+import { formatRoughDuration } from "../../../../model/values/duration.ts";
+import type { Chore } from "../../chores/chore.ts";
+import { factOn } from "../../observe/queries.ts";
+import type { Task } from "../../order/plan.ts";
+import type { Reason } from "../../result.ts";
+import type { Claim, NodeStep, RoleStep } from "../../steps/step.ts";
+import type { Decisions } from "../decisions.ts";
+import { premiseReasons } from "./premises.ts";
+import { frozenReasons, removedReason } from "./settings.ts";
+
+/** Shared, because there is one probe for each resource and node. */
+const PROBE: Reason = { code: "probe", text: "it is not known yet whether it runs there" };
+const NOTIFY: Reason = { code: "notify", text: "another instance changes (notify=true)" };
+
+const CLAIMS = {
+  start: "start",
+  stop: "stop",
+  promote: "promote",
+  demote: "demote",
+  migrate_to: "stop",
+  migrate_from: "start",
+  "reload-agent": "start",
+} as const satisfies Record<RoleStep["operation"], Claim>;
+
+/** Undefined for a task that only orders or records. */
+export function taskReason(decisions: Decisions, task: Task): Reason | undefined {
+  if (task.kind === "barrier") return undefined;
+  if (task.kind === "node") return premiseReasons({ decisions }, task.why)[0];
+  if (task.kind !== "role") return choreReason(decisions, task);
+
+  const [reason] = premiseReasons({ decisions, instance: task.instance, claim: CLAIMS[task.operation] }, task.why);
+  if (reason === undefined || task.operation !== "reload-agent") return reason;
+  return { ...reason, text: `${reason.text}, and it can reload without a restart` };
+}
+
+/** Empty if the step can run. */
+export function blockReasons(decisions: Decisions, step: RoleStep | NodeStep): Reason[] {
+  if (step.blocked === undefined) return [];
+  if (step.kind === "node")
+    return premiseReasons({ decisions }, step.blocked.kind === "unfenceable" ? step.blocked.premise : step.blocked);
+  return premiseReasons({ decisions, instance: step.instance, claim: `no ${CLAIMS[step.operation]}` }, step.blocked);
+}
+
+/** Why nothing has to run for a step. */
+export function impliedReason({ implied, node: { name } }: RoleStep): Reason {
+  if (implied === "migration") return { code: "migration", text: "it is live-migrated", node: name };
+  if (implied === "expected") return { code: "expected", text: "it stays where it is meant to be", node: name };
+  return { code: "fencing", text: `fencing ${name} does that`, node: name };
+}
+
+function choreReason({ cluster }: Decisions, chore: Chore): Reason | undefined {
+  if (chore.kind === "record-maintenance") return undefined;
+  if (chore.kind === "probe") return PROBE;
+  if (chore.kind === "notify") return NOTIFY;
+  if (chore.kind === "monitor")
+    return { code: "monitor", text: `it is to be monitored every ${chore.operation.intervalMs / 1000} s` };
+
+  const { instance, node } = chore;
+  const about = { resource: instance.id, node: node.name };
+  const [paused] = chore.kind === "cancel" && chore.why === "maintenance" ? frozenReasons(cluster, instance) : [];
+  if (paused !== undefined) return { ...paused, text: `nothing is monitored in maintenance, and ${paused.text}` };
+  if (instance.service.orphan) return removedReason(instance);
+
+  if (chore.kind === "cancel") {
+    const operation = `${chore.name} every ${formatRoughDuration(chore.intervalMs / 1000)}`;
+    return {
+      code: "operation-removed",
+      text: `its ${operation} is not configured, or not for its role there`,
+      ...about,
+    };
+  }
+  if (chore.kind === "clear-failures") {
+    const text = `its failures on ${node.name} no longer count (failure-timeout, or changed since)`;
+    return { code: "failures-outdated", text, ...about };
+  }
+  if (factOn(instance, node)?.agentChanged === true)
+    return { code: "agent-changed", text: "its agent has changed, so the old history is deleted", ...about };
+  return { code: "history-outdated", text: `its history on ${node.name} is out of date`, ...about };
+}

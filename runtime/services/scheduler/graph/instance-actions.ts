@@ -1,0 +1,163 @@
+// The actions on instances, with the parameters and meta attributes that their agents receive.
+
+import type { GraphAction, GraphPrimitive } from "../../transition.ts";
+import { containerOf } from "../chores/probes.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import type { Operation, Values } from "../define/definitions.ts";
+import { operationOf } from "../define/operations.ts";
+import { parametersOf, usesHostAddress, variesByNode, withOperationParameters } from "../define/parameters.ts";
+import { metaName } from "../digest-text.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import type { Edge } from "../order/plan.ts";
+import type { Placement } from "../place/placement.ts";
+import type { Steps } from "../steps/step.ts";
+import { instanceMeta, type Meta, taskMeta } from "./meta.ts";
+import { executorId, type InstanceTask, keyUnder, operationName } from "./names.ts";
+import { notifyLists } from "./notify-lists.ts";
+
+/** An action without what differs from node to node. */
+type Content = Omit<GraphAction, "id" | "node" | "nodeId" | "routerNode">;
+
+const ANNOUNCED: ReadonlySet<string> = new Set(["demote", "stop", "start", "promote", "notify"]);
+
+export class InstanceActions {
+  readonly #cluster: Cluster;
+  readonly #placement: Placement;
+  readonly #steps: Steps;
+  readonly #lists = new Map<Service, readonly Meta[]>();
+  readonly #metaNames = new Map<string, string>();
+  /** By instance index. An instance's probes on other nodes are usually the same. */
+  readonly #lastProbes: (Content | undefined)[];
+
+  constructor(cluster: Cluster, placement: Placement, steps: Steps) {
+    this.#cluster = cluster;
+    this.#placement = placement;
+    this.#steps = steps;
+    this.#lastProbes = cluster.instances.map(() => undefined);
+  }
+
+  of(task: InstanceTask, id: number, inputs: readonly Edge[]): GraphAction {
+    const { node } = task;
+    const { kind, operation, operationKey, internalOperationKey, primitive, attributes, downed } = this.#content(task);
+    const connection = kind === "resource" ? this.#cluster.links.get(node)?.connection : undefined;
+
+    // Spelled out, because a spread is several times slower.
+    return {
+      id,
+      kind,
+      operation,
+      operationKey,
+      internalOperationKey,
+      node: node.name,
+      nodeId: node.id,
+      routerNode: connection && routerOf(connection, inputs)?.name,
+      primitive,
+      attributes,
+      downed,
+    };
+  }
+
+  #content(task: InstanceTask): Content {
+    const { instance, node } = task;
+    const id = executorId(task);
+    const isShared = task.kind === "probe" && node.kind !== "guest";
+    const last = isShared ? this.#lastProbes[instance.index] : undefined;
+    if (last?.primitive?.id === id) return last;
+
+    const operation = this.#operation(task);
+    const content: Content = {
+      kind: task.kind === "clear-failures" || task.kind === "release-lock" ? "cluster" : "resource",
+      operation: operationName(task),
+      operationKey: keyUnder(id, task),
+      internalOperationKey: id === instance.id ? undefined : keyUnder(instance.id, task),
+      primitive: primitiveOf(instance, id),
+      attributes: this.#attributes(task, operation, this.#parameters(task, operation)),
+      downed: downedBy(task),
+    };
+    if (isShared && !variesByNode(instance.primitive)) this.#lastProbes[instance.index] = content;
+    return content;
+  }
+
+  #operation(task: InstanceTask): Operation {
+    if (task.kind === "monitor") return task.operation;
+    const [name, intervalMs] = task.kind === "cancel" ? [task.name, task.intervalMs] : [operationName(task), 0];
+    return operationOf(this.#cluster.definitions, task.instance.primitive, name, intervalMs, task.node);
+  }
+
+  #parameters(task: InstanceTask, operation: Operation): Values {
+    const { definitions } = this.#cluster;
+    const { instance, node } = task;
+    const { primitive, row, service } = instance;
+
+    const container = usesHostAddress(primitive) ? containerOf(row) : undefined;
+    const host = container && (this.#placement.assignments[container.index]?.node ?? container.active[0]?.node);
+    const configured = parametersOf(definitions, primitive, node, host?.name);
+    const parameters = withOperationParameters(definitions, configured, operation, node);
+
+    const isContent = service.definition.kind === "bundle" && primitive.implicit === undefined;
+    const ip = isContent ? service.definition.replicas[row.index]?.ip : undefined;
+    return ip === undefined ? parameters : new Map([...parameters, ["pcmk_external_ip", ip]]);
+  }
+
+  #attributes(task: InstanceTask, operation: Operation, parameters: Values): Readonly<Record<string, string>> {
+    const { instance, node } = task;
+    const attributes: Record<string, string> = Object.fromEntries(parameters);
+    const add = (meta: Iterable<Meta>) => {
+      for (const [name, value] of meta) if (value !== undefined) attributes[this.#metaName(name)] = `${value}`;
+    };
+
+    const host = task.kind === "cancel" ? undefined : this.#cluster.links.get(node)?.host;
+    add(operation.meta);
+    if (host !== undefined) add([["physical_host", this.#nodeDuring(task, host)?.name]]);
+    add(instanceMeta(instance));
+    add(taskMeta(task));
+    if (ANNOUNCED.has(operationName(task))) add(this.#notifyLists(instance));
+    return attributes;
+  }
+
+  /** A key that is built anew each time is slow to store under. */
+  #metaName(name: string): string {
+    const key = this.#metaNames.get(name) ?? metaName(name);
+    this.#metaNames.set(name, key);
+    return key;
+  }
+
+  #notifyLists({ service, primitive }: Instance): readonly Meta[] {
+    if (service.pool?.notify !== true || primitive.implicit !== undefined) return [];
+    const lists = this.#lists.get(service) ?? notifyLists(this.#cluster, this.#steps, service);
+    this.#lists.set(service, lists);
+    return lists;
+  }
+
+  /** Where a machine or container is while the task runs. If it moves, what winds down comes before the move. */
+  #nodeDuring(task: InstanceTask, carrier: Instance): Node | undefined {
+    const before = carrier.active[0]?.node;
+    const after = this.#placement.assignments[carrier.index]?.node;
+    return windsDown(task) ? (before ?? after) : (after ?? before);
+  }
+}
+
+/** A task goes over the new connection if it waits for that, and else over the present one. */
+function routerOf(connection: Instance, inputs: readonly Edge[]): Node | undefined {
+  for (const { first } of inputs)
+    if (first.kind === "role" && first.operation === "start" && first.instance === connection) return first.node;
+  return connection.active[0]?.node;
+}
+
+function windsDown(task: InstanceTask): boolean {
+  if (task.kind === "notify") return task.verb === "demote" || task.verb === "stop";
+  if (task.kind === "role") return ["demote", "stop", "migrate_to"].includes(task.operation);
+  return task.kind === "cancel";
+}
+
+function primitiveOf(instance: Instance, id: string): GraphPrimitive {
+  const { class: agentClass, provider, type } = instance.primitive.agent;
+  return { id, longId: id === instance.id ? undefined : instance.id, class: agentClass, provider, type };
+}
+
+/** The stop of a connection takes its node down, unless the connection has migrated. */
+function downedBy(task: InstanceTask): readonly string[] | undefined {
+  const { connectsTo } = task.instance.primitive;
+  const isStop = task.kind === "role" && task.operation === "stop" && task.migration === undefined;
+  return isStop && connectsTo !== undefined ? [connectsTo] : undefined;
+}

@@ -1,0 +1,69 @@
+// Decides which instance a history belongs to. The copies of an anonymous clone are interchangeable, so their histories bear no number.
+
+import { addRow, type Home, type Inventory } from "./inventory.ts";
+import type { Node } from "./state.ts";
+import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./survey.ts";
+
+/** The rows of an anonymous clone that have been given to nodes. */
+interface Claims {
+  readonly byNode: Map<Node, RowDraft[]>;
+  readonly taken: Set<RowDraft>;
+}
+
+export interface Binder {
+  readonly inventory: Inventory;
+  readonly claims: Map<ServiceDraft, Claims>;
+}
+
+export function isAnonymous({ service, primitive }: Home): boolean {
+  return service.pool?.unique === false && primitive.implicit === undefined;
+}
+
+/** An anonymous copy gets the first row that is active nowhere as yet. `disposable` facts get a surplus row. */
+export function bind(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): InstanceDraft | undefined {
+  const { service, primitive } = home;
+  const { instances } = binder.inventory;
+  if (service.pool === undefined || primitive.implicit !== undefined) return instances.get(primitive.id);
+
+  const row = isAnonymous(home)
+    ? (replicaRow(service, fact.node) ?? anonymousRow(binder, home, fact, disposable))
+    : numberedRow(binder.inventory, home, fact.historyId);
+  return row.instances.find((instance) => instance.primitive === primitive);
+}
+
+/** A bundle's content on one of its guest nodes. */
+function replicaRow({ definition, rows }: ServiceDraft, node: Node): RowDraft | undefined {
+  if (definition.kind !== "bundle") return undefined;
+  return rows.find((row) => row.instances.some(({ primitive }) => primitive.connectsTo === node.name));
+}
+
+function numberedRow(inventory: Inventory, { service }: Home, historyId: string): RowDraft {
+  const known = service.rows[inventory.instances.get(historyId)?.row.index ?? service.rows.length];
+  return known ?? addRow(inventory, service, Number(historyId.slice(historyId.lastIndexOf(":") + 1)));
+}
+
+/** The members of a cloned group on one node share a row. */
+function anonymousRow(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): RowDraft {
+  const { service, primitive } = home;
+  const claims = binder.claims.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
+  binder.claims.set(service, claims);
+
+  const isVacant = (row: RowDraft): boolean =>
+    !row.instances.some(
+      (copy) => copy.primitive === primitive && copy.facts.some((other) => other.node === fact.node && isActive(other)),
+    );
+  const claimed = claims.byNode.get(fact.node) ?? [];
+  const shared = claimed.find(isVacant);
+  if (shared !== undefined) return shared;
+
+  const needsSurplus = disposable || service.definition.kind === "bundle" || claimed.length > 0;
+  const row =
+    service.rows.find((row) => !claims.taken.has(row) && (row.surplus || !needsSurplus)) ??
+    addRow(binder.inventory, service, service.rows.length);
+
+  if (isActive(fact)) {
+    claims.taken.add(row);
+    claims.byNode.set(fact.node, [...claimed, row]);
+  }
+  return row;
+}

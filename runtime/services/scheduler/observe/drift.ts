@@ -1,0 +1,98 @@
+// Compares what runs on a node with what is configured now: the agent, its parameters, and the recurring operations.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { type Entry, isFailureCopy, isProbe, isTelling, STATUS } from "../../../model/history/entries.ts";
+import { plainResult, RESULT } from "../../../model/history/verdict.ts";
+import { changeOf } from "../define/changes.ts";
+import type { Definitions, Primitive } from "../define/definitions.ts";
+import type { Fact, Monitor } from "./state.ts";
+import type { History } from "./survey.ts";
+
+export interface Drift {
+  readonly changed: Fact["changed"];
+  readonly monitors: readonly Monitor[];
+  /** An operation was defined otherwise when it ran, so the fail count is that of another configuration. */
+  readonly outdatesCount: boolean;
+  /** So was the start or monitor that last had an unexpected result. */
+  readonly outdatesFailure: boolean;
+}
+
+/** The operations whose digests tell with which parameters the resource runs. */
+const CONFIGURING: ReadonlySet<string> = new Set(["start", "monitor", "promote", "demote", "migrate_from"]);
+
+const NO_DRIFT: Drift = { changed: undefined, monitors: [], outdatesCount: false, outdatesFailure: false };
+
+export function hasOtherAgent({ agent }: Primitive, { attributes }: Element): boolean {
+  return (
+    attributes["type"] !== agent.type ||
+    attributes["class"] !== agent.class ||
+    attributes["provider"] !== agent.provider
+  );
+}
+
+/** `expired` are the failures that no longer count. A monitor whose own entry is one, or that has no result yet, is begun again. */
+export function driftOf(
+  definitions: Definitions,
+  primitive: Primitive,
+  history: History,
+  expired: readonly Entry[],
+): Drift {
+  const { node, entries } = history;
+  if (entries.every(isEmptyProbe)) return NO_DRIFT;
+
+  const changeIn = (entry: Entry) => changeOf(definitions, primitive, node, entry.element);
+  const monitors = new Map<string, Monitor>();
+  let changed: Fact["changed"];
+  let outdatesCount = false;
+
+  const current = currentEntries(entries);
+  const lapsed = expired.filter((failure) => current.includes(failure) && !isFailureCopy(failure));
+  // A change of role ends them too.
+  const lastRoleChange = current.findLastIndex(({ operation }) => operation === "promote" || operation === "demote");
+
+  for (const [position, entry] of current.entries()) {
+    const { operation: name, intervalMs, element } = entry;
+    if (intervalMs > 0) {
+      if (position < lastRoleChange) continue;
+      const differs = changeIn(entry) !== "none";
+      const hasLapsed =
+        entry.status === STATUS.pending ||
+        lapsed.some((failure) => failure.operation === name && failure.intervalMs === intervalMs);
+      monitors.set(`${name} ${intervalMs}`, { name, intervalMs, entry: element, changed: differs || hasLapsed });
+      outdatesCount ||= differs || !isEnabled(primitive, entry);
+    } else if (CONFIGURING.has(name) && !foundNothing(entry)) {
+      const change = changeIn(entry);
+      if (change !== "none" && changed !== "restart") changed = change === "reload" ? "reload" : "restart";
+      outdatesCount ||= change !== "none";
+    }
+  }
+
+  const failure = entries.find(isFailureCopy);
+  const change = failure?.operation === "start" || failure?.operation === "monitor" ? changeIn(failure) : "none";
+  const outdatesFailure = change === "reload" || change === "restart";
+  return { changed, monitors: [...monitors.values()], outdatesCount, outdatesFailure };
+}
+
+function isEnabled({ operations }: Primitive, entry: Entry): boolean {
+  return operations.some(
+    ({ name, intervalMs, enabled }) => enabled && name === entry.operation && intervalMs === entry.intervalMs,
+  );
+}
+
+/** Most histories are no more than this. */
+function isEmptyProbe(entry: Entry): boolean {
+  return foundNothing(entry) && !isFailureCopy(entry);
+}
+
+function foundNothing(entry: Entry): boolean {
+  return isProbe(entry) && (entry.status === STATUS.pending || plainResult(entry) === RESULT.notRunning);
+}
+
+/** A start or a stop ends the recurring operations, and makes the earlier digests meaningless. */
+function currentEntries(entries: readonly Entry[]): readonly Entry[] {
+  const last = entries.findLastIndex(
+    ({ operation, status }) =>
+      operation === "start" || operation === "migrate_from" || (operation === "stop" && status === STATUS.done),
+  );
+  return entries.slice(Math.max(0, last)).filter(isTelling);
+}

@@ -1,0 +1,113 @@
+// Turns a resource's history on one node into a fact, under the resource's failure policy.
+
+import { NONE } from "../../../kernel/objects.ts";
+import { type Entry, isProbe } from "../../../model/history/entries.ts";
+import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
+import { verdictOf } from "../../../model/history/verdict.ts";
+import type { Definitions, Primitive } from "../define/definitions.ts";
+import { operationOf } from "../define/operations.ts";
+import { isAnonymous } from "./binding.ts";
+import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
+import { type Expiry, expiryOf } from "./expiry.ts";
+import type { FailCount } from "./fail-counts.ts";
+import type { Home } from "./inventory.ts";
+import type { Exclusion, Fact, Node } from "./state.ts";
+import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
+
+/** A fact that is not yet bound to an instance. */
+export interface Reading {
+  readonly home: Home;
+  readonly history: History;
+  readonly fact: FactDraft;
+  readonly replay: Readonly<Replay>;
+}
+
+/** `remote` is the node that the primitive connects to, if any. */
+export function readFact(
+  survey: Survey,
+  home: Home,
+  history: History,
+  failures: FailCount,
+  remote: Node | undefined,
+): Reading {
+  const { definitions } = survey;
+  const { primitive, service } = home;
+  const { node, entries } = history;
+
+  const expiry = expiryOf(survey, primitive, entries, failures, remote);
+  const state = replay(entries, {
+    promotable: service.pool?.promotable === true && primitive.implicit === undefined,
+    managed: primitive.settings.managed,
+    hasExpired: expiry.hasExpired,
+    recoveryOf: (failure) => recoveryOf(definitions, primitive, node, failure),
+  });
+  const { role, pending } = state;
+  // The fence of a lost node recovers from all that has failed there.
+  const isLost = survey.distrusted.has(node) || node.presence === "offline";
+  const failed = isLost ? undefined : state.failed;
+  const active = isActive(state);
+
+  const isComparable = node.presence === "online" && !service.orphan;
+  const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
+  const drift = driftOf(definitions, primitive, history, state.expired);
+  const unusable = state.failures.findLast(isUnusable);
+
+  const fact: FactDraft = {
+    node,
+    role,
+    historyId: history.id,
+    known: state.known,
+    failed:
+      failed !== undefined && needsRecovery(failed.recovery, active)
+        ? { failure: failureOf(failed.entry), recovery: failed.recovery }
+        : undefined,
+    failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
+    ignored: state.ignored && failureOf(state.ignored),
+    unusable: unusable && failureOf(unusable),
+    excludes: exclusionOf(state, isAnonymous(home)),
+    pending: pending === undefined || isProbe(pending) ? undefined : pending.operation,
+    probing: pending !== undefined && isProbe(pending),
+    changed: active && isComparable ? (agentChanged ? "restart" : drift.changed) : undefined,
+    agentChanged,
+    monitors: drift.monitors,
+    history: history.element,
+    failCount: expiry.failCount,
+    lastFailureEpochSeconds: failures.lastEpochSeconds || undefined,
+    retried: service.pool === undefined ? isComparable && drift.outdatesFailure : primitive.implicit === "connection",
+    forgiven: forgivenessOf(service.orphan, node, expiry, drift),
+  };
+  return { home, history, fact, replay: isLost ? { ...state, failed } : state };
+}
+
+function isUnusable(entry: Entry): boolean {
+  return verdictOf(entry, true) === "unusable";
+}
+
+function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, drift: Drift): Fact["forgiven"] {
+  if (due) return "expired";
+  if (orphan) return failCount > 0 && !node.leaving ? "removed" : undefined;
+
+  const isOutdated =
+    drift.outdatesFailure || (failCount > 0 && drift.outdatesCount && !node.leaving && node.standby === undefined);
+  return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
+}
+
+function needsRecovery(recovery: Recovery, active: boolean): boolean {
+  return recovery === "restart-host" || (active && recovery !== "ignore");
+}
+
+function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
+  const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
+  // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
+  const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
+  if (isRemote && !meta.has("on-fail")) return "restart";
+  return onFail === "restart-container" ? "restart-host" : onFail;
+}
+
+function exclusionOf({ excludes, failed }: Readonly<Replay>, anonymous: boolean): Exclusion | undefined {
+  if (failed?.recovery === "stop") return { failure: failureOf(failed.entry), scope: "cluster", shared: anonymous };
+  if (excludes === undefined && failed?.entry.operation === "stop" && failed.recovery === "restart") {
+    return { failure: failureOf(failed.entry), scope: "node", shared: false };
+  }
+  return excludes && { failure: failureOf(excludes.entry), scope: excludes.scope, shared: anonymous };
+}

@@ -1,0 +1,54 @@
+// Fail counts, from the node attributes fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-RESOURCE#OPERATION_INTERVAL.
+
+import { baseId } from "../../../model/cib/resources.ts";
+import { addScores, parseScore } from "../../../model/values/score.ts";
+import type { Inventory } from "./inventory.ts";
+import type { Node } from "./state.ts";
+import { ensureFact } from "./survey.ts";
+
+export interface FailCount {
+  readonly count: number;
+  /** 0 if it is not recorded. */
+  readonly lastEpochSeconds: number;
+}
+
+export const NO_FAILURES: FailCount = { count: 0, lastEpochSeconds: 0 };
+
+const ATTRIBUTE = /^(fail-count|last-failure)-([^#]+)#.+_\d+$/;
+
+/** The totals over all operations, by history id. Numbered ids are also summed up under the plain one, for anonymous clones. */
+export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCount> {
+  const totals = new Map<string, FailCount>();
+  for (const [name, value] of attributes) {
+    const [, kind, id] = ATTRIBUTE.exec(name) ?? [];
+    if (id === undefined) continue;
+
+    for (const key of new Set([id, baseId(id)])) {
+      const total = totals.get(key) ?? NO_FAILURES;
+      totals.set(
+        key,
+        kind === "fail-count"
+          ? { ...total, count: addScores(total.count, parseScore(value) ?? 0) }
+          : { ...total, lastEpochSeconds: Math.max(total.lastEpochSeconds, Number(value) || 0) },
+      );
+    }
+  }
+  return totals;
+}
+
+/** The failures of the resources in a container or a guest count towards its host's migration threshold. A bundle's do not. */
+export function chargeHosts({ instances }: Inventory): void {
+  for (const { primitive, service, facts } of instances.values()) {
+    const host =
+      primitive.hostedBy === undefined || service.definition.kind === "bundle"
+        ? undefined
+        : instances.get(primitive.hostedBy);
+    if (host === undefined) continue;
+
+    for (const { node, failCount } of facts) {
+      if (failCount === 0) continue;
+      const fact = ensureFact(host, node, host.id);
+      fact.failCount = addScores(fact.failCount, failCount);
+    }
+  }
+}

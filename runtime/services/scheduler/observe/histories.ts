@@ -1,0 +1,176 @@
+// Reads the histories of a set of nodes into the facts of instances, and notes what they imply for those nodes.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { type Entry, entriesOf, historiesOf } from "../../../model/history/entries.ts";
+import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
+
+import { type Binder, bind, isAnonymous } from "./binding.ts";
+import { type Reading, readFact } from "./facts.ts";
+import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
+import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
+import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
+import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
+import {
+  distrust,
+  type FactDraft,
+  failureOf,
+  type InstanceDraft,
+  isActive,
+  type NodeDraft,
+  type Survey,
+} from "./survey.ts";
+
+export interface Reader extends Binder {
+  readonly survey: Survey;
+  /** By name. */
+  readonly nodes: ReadonlyMap<string, NodeDraft>;
+  readonly links: ReadonlyMap<NodeDraft, LinkDraft>;
+}
+
+export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void {
+  const migrated: [InstanceDraft, Reading][] = [];
+  const leftBehind: [InstanceDraft, NodeDraft][] = [];
+  for (const node of nodes) {
+    for (const reading of readingsOn(reader, node)) {
+      const instance = attach(reader, reading);
+      if (instance === undefined) continue;
+      if (hasMigrated(reading)) migrated.push([instance, reading]);
+      if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
+    }
+  }
+  for (const [instance, node] of leftBehind) judgeAbsentNode(reader, instance, node);
+
+  const peerOf = (name: string | undefined, historyId: string): Peer | undefined => {
+    const node = name === undefined ? undefined : reader.nodes.get(name);
+    return node && { node, entries: historiesOn(node).get(historyId)?.entries ?? NONE };
+  };
+  for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
+}
+
+/** Adds the fail counts that have no history. */
+export function readBareFailCounts(reader: Reader): void {
+  for (const node of reader.nodes.values()) {
+    if (node.presence === "offline") continue;
+    for (const [id, failures] of failCountsOn(node)) {
+      const home = homeOf(reader.inventory, id);
+      if (home === undefined || home.service.orphan || failures.count === 0) continue;
+      const isCounted = isAnonymous(home) ? id === home.primitive.id : reader.inventory.instances.has(id);
+      if (!isCounted || hasFactOn(reader, home, id, node)) continue;
+      attach(reader, readFact(reader.survey, home, { id, node, element: undefined, entries: [] }, failures, undefined));
+    }
+  }
+}
+
+function hasFactOn({ inventory }: Reader, home: Home, id: string, node: NodeDraft): boolean {
+  const copies = isAnonymous(home) ? flatMap(home.service.rows, (row) => row.instances) : [inventory.instances.get(id)];
+  return copies.some((copy) => copy?.primitive === home.primitive && copy.facts.some((fact) => fact.node === node));
+}
+
+interface Recorded {
+  readonly id: string;
+  readonly element: Element;
+  readonly entries: readonly Entry[];
+}
+
+/** By node_state. Between two plans, most nodes have nothing new to report. */
+const recorded = new WeakMap<Element, ReadonlyMap<string, Recorded>>();
+
+/** By id. Of two histories with one id, the first counts. */
+function historiesOn({ state }: NodeDraft): ReadonlyMap<string, Recorded> {
+  const known = state && recorded.get(state);
+  if (known !== undefined) return known;
+
+  const byId = new Map<string, Recorded>();
+  for (const element of historiesOf(state)) {
+    const { id } = element.attributes;
+    if (id !== undefined && !byId.has(id)) byId.set(id, { id, element, entries: entriesOf(element) });
+  }
+  if (state !== undefined) recorded.set(state, byId);
+  return byId;
+}
+
+function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
+  const { survey, inventory } = reader;
+  const { fencingEnabled, shutdownLock } = survey.definitions.properties;
+  // Without fencing, nothing is taken to run on a node that is away, unless it left in maintenance with its services
+  // running. As in Pacemaker, shutdown-lock makes its history count too.
+  const isAway = !fencingEnabled && node.presence === "offline" && !isConnected(reader.links.get(node));
+  const hasKept = isAway && node.maintenance && nodeRecord(survey.definitions.cib, node.id, KEPT_STATE) !== undefined;
+  if (isAway && !shutdownLock && !hasKept) return [];
+
+  const failCounts = failCountsOn(node);
+  const readings: Reading[] = [];
+  for (const { id, element, entries } of historiesOn(node).values()) {
+    if (entries.length === 0 && element.attributes["shutdown-lock"] === undefined) continue;
+
+    const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));
+    const failures = failCounts.get(isAnonymous(home) ? home.primitive.id : id) ?? NO_FAILURES;
+    const { connectsTo } = home.primitive;
+    const reading = readFact(
+      survey,
+      home,
+      { id, node, element, entries },
+      failures,
+      connectsTo === undefined ? undefined : reader.nodes.get(connectsTo),
+    );
+    readings.push(reading);
+  }
+  return readings;
+}
+
+function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
+  const { survey } = reader;
+  const { home, fact } = reading;
+  const { node } = fact;
+
+  // A copy that need not wait for the fence must not hold a row back on a lost node, unless every node has a row anyway.
+  const { requires } = home.primitive.settings;
+  const isDisposable =
+    (requires === "nothing" || requires === "quorum") &&
+    node.presence === "offline" &&
+    isActive(fact) &&
+    home.service.pool?.size !== reader.nodes.size;
+  const instance = bind(reader, home, fact, isDisposable);
+  if (instance === undefined) return undefined;
+
+  addFact(instance, fact);
+  for (const failure of fact.failures) survey.failures.push({ instance, node, failure });
+
+  judgeNode(reader, instance, reading);
+  return instance;
+}
+
+/** An anonymous clone may have several histories on a node. The active one counts, and the exclusion of any. */
+function addFact({ facts }: InstanceDraft, fact: FactDraft): void {
+  const rival = facts.find(({ node }) => node === fact.node);
+  if (rival === undefined) {
+    facts.push(fact);
+    return;
+  }
+
+  const kept = isActive(fact) ? fact : rival;
+  kept.excludes ??= rival.excludes ?? fact.excludes;
+  facts[facts.indexOf(rival)] = kept;
+}
+
+/** What a fact implies for its node. */
+function judgeNode({ survey }: Reader, instance: InstanceDraft, { fact, replay: { failed } }: Reading): void {
+  const { node } = fact;
+  if (failed?.recovery === "standby") node.standby = "on-fail";
+  if (failed?.recovery === "fence") {
+    distrust(survey, node, { kind: "failed-operation", instance, failure: failureOf(failed.entry) });
+  }
+}
+
+/** A node that has left with an instance still active is fenced, unless the cluster would not recover that instance. */
+function judgeAbsentNode({ survey, links }: Reader, instance: InstanceDraft, node: NodeDraft): void {
+  const { fencingEnabled, stopRemoved } = survey.definitions.properties;
+  const isLeftAlone = !instance.primitive.settings.managed || (instance.service.orphan && !stopRemoved);
+  const isInMaintenance = instance.facts.some((fact) => isActive(fact) && fact.node.maintenance);
+  if (!fencingEnabled || isLeftAlone || isInMaintenance) return;
+
+  // A remote node can be reached again if its connection has merely been stopped.
+  const connection = node.kind === "remote" ? links.get(node)?.connection : undefined;
+  if (connection === undefined || isBroken(connection)) distrust(survey, node, { kind: "still-active", instance });
+}

@@ -1,0 +1,113 @@
+// The list of nodes with their attributes: cluster members, and the nodes that connection resources imply.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { configuredNodes } from "../../../model/cib/sections.ts";
+import { leadingInteger } from "../../../model/values/score.ts";
+import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
+import type { Definitions, Primitive } from "../define/definitions.ts";
+import type { Node } from "./state.ts";
+import type { NodeDraft, Survey } from "./survey.ts";
+
+interface Identity {
+  readonly id: string;
+  readonly name: string;
+  readonly kind: Node["kind"];
+  readonly element?: Element | undefined;
+}
+
+const KIND_ATTRIBUTE = { member: "cluster", remote: "remote", guest: "container" } as const;
+
+/** In the order of the status section, then those without a node_state. All are offline as yet. */
+export function listNodes(survey: Survey, connections: readonly Primitive[]): NodeDraft[] {
+  const { definitions } = survey;
+  const identities = identify(survey, connections);
+  const byId = new Map([...identities.values()].map((identity) => [identity.id, identity]));
+
+  const states = new Map<Identity, Element | undefined>();
+  for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
+    const { id = "", uname = "" } = state.attributes;
+    const identity = byId.get(id) ?? identities.get(uname.toLowerCase());
+    if (identity !== undefined) states.set(identity, state);
+  }
+  for (const identity of identities.values()) if (!states.has(identity)) states.set(identity, undefined);
+
+  return [...states].map(([identity, state]) => readNode(definitions, identity, state));
+}
+
+/** Gives the nodes their final order and index. */
+export function sortNodes(nodes: readonly NodeDraft[]): Node[] {
+  const sorted = nodes.toSorted((a, b) => compareNames(a.name, b.name));
+  for (const [index, node] of sorted.entries()) node.index = index;
+  return sorted;
+}
+
+/** By name in lower case. */
+function identify(survey: Survey, connections: readonly Primitive[]): Map<string, Identity> {
+  const identities = new Map<string, Identity>();
+  for (const element of configuredNodes(survey.definitions.cib)) {
+    const { id, uname: name = id, type } = element.attributes;
+    if (id === undefined || name === undefined || identities.has(name.toLowerCase())) continue;
+    identities.set(name.toLowerCase(), { id, name, kind: type === "remote" ? "remote" : "member", element });
+  }
+
+  for (const { connectsTo: name, hostedBy } of connections) {
+    if (name === undefined) continue;
+    const configured = identities.get(name.toLowerCase());
+    if (configured?.kind === "member") continue;
+    identities.set(name.toLowerCase(), {
+      id: name,
+      name,
+      ...configured,
+      kind: hostedBy === undefined ? "remote" : "guest",
+    });
+  }
+  return identities;
+}
+
+function readNode(definitions: Definitions, identity: Identity, state: Element | undefined): NodeDraft {
+  const { id, name, kind, element } = identity;
+  const isCoordinator = kind === "member" && sameText(definitions.cib.attributes["dc-uuid"], id);
+  const attributes = attributesOf(definitions, identity, state, isCoordinator);
+  const amounts = [element, childNamed(state, "transient_attributes")].flatMap((owner) => [
+    ...valuesOf(owner, "utilization", definitions.ruleInput),
+  ]);
+  const isRemote = kind !== "member";
+  const isSet = (attribute: string): boolean => state !== undefined && isTrue(attributes.get(attribute));
+
+  return {
+    index: 0,
+    id,
+    name,
+    kind,
+    presence: "offline",
+    leaving: (attributes.get("shutdown") ?? "0") !== "0",
+    standby: isSet("standby") ? "attribute" : undefined,
+    maintenance: isSet("maintenance"),
+    isCoordinator,
+    expectedUp: false,
+    fenced: isRemote && Number(state?.attributes["node_fenced"]) > 0,
+    recordedMaintenance: isRemote && Number(state?.attributes["node_in_maintenance"]) > 0,
+    attributes,
+    capacity: new Map(amounts.map(([resource, amount]) => [resource, leadingInteger(amount) ?? 0])),
+    state,
+  };
+}
+
+function attributesOf(
+  { ruleInput, properties }: Definitions,
+  { id, name, kind, element }: Identity,
+  state: Element | undefined,
+  isCoordinator: boolean,
+): Map<string, string> {
+  const permanent = valuesOf(element, "instance_attributes", ruleInput);
+  const transient = valuesOf(childNamed(state, "transient_attributes"), "instance_attributes", ruleInput);
+  const attributes = new Map([...permanent, ...transient]);
+
+  attributes.set("#uname", name).set("#id", id).set("#kind", KIND_ATTRIBUTE[kind]).set("#is_dc", `${isCoordinator}`);
+  if (properties.clusterName !== undefined) attributes.set("#cluster-name", properties.clusterName);
+  const site =
+    attributes.get("#site-name") ?? permanent.get("site-name") ?? properties.clusterName ?? transient.get("site-name");
+  if (site !== undefined) attributes.set("#site-name", site);
+  return attributes;
+}

@@ -1,0 +1,87 @@
+// The observe stage: the state of nodes and resources, from the definitions and the status section.
+
+import { flatMap } from "../../../kernel/objects.ts";
+import { isTrue } from "../../../model/values/text.ts";
+import { primitivesWithin } from "../define/define.ts";
+import type { Definitions, Primitive } from "../define/definitions.ts";
+import { chargeHosts } from "./fail-counts.ts";
+import { type Reader, readBareFailCounts, readHistories } from "./histories.ts";
+import { completeInstances } from "./instances.ts";
+import { takeInventory, unlistedGuests } from "./inventory.ts";
+import { observeMembership } from "./membership.ts";
+import { listNodes, sortNodes } from "./nodes.ts";
+import { problemsOf } from "./problems.ts";
+import { findRemovedConnections, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
+import type { Observation } from "./state.ts";
+import { distrust, type NodeDraft, type Survey } from "./survey.ts";
+import { ticketsOf } from "./tickets.ts";
+
+/** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
+export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
+  const { cib, resources, properties } = definitions;
+  const survey: Survey = {
+    definitions,
+    distrusted: new Map(),
+    failures: [],
+    recheckAtEpochSeconds: undefined,
+  };
+  const primitives = flatMap(resources, primitivesWithin);
+  const removedConnections = findRemovedConnections(definitions, primitives);
+
+  const nodes = listNodes(survey, [...primitives, ...removedConnections]);
+  const members = nodes.filter(({ kind }) => kind === "member");
+  for (const node of members) observeMembership(survey, node);
+
+  const unlisted = unlistedGuests(definitions);
+  const inventory = takeInventory(resources, nodes.length - unlisted.size - removedConnections.length, unlisted);
+
+  const byName = new Map(nodes.map((node) => [node.name, node]));
+  const links = new Map<NodeDraft, LinkDraft>();
+  const reader: Reader = { survey, inventory, nodes: byName, links, claims: new Map() };
+  readHistories(reader, members);
+
+  for (const tier of tiersOf(nodes, primitives)) {
+    for (const [node, link] of linksOf(inventory, new Map(tier.map((node) => [node.name, node])))) {
+      links.set(node, link);
+      observeLink(survey, node, link);
+    }
+    readHistories(reader, tier);
+  }
+  readBareFailCounts(reader);
+  chargeHosts(inventory);
+
+  const quorate = isTrue(cib.attributes["have-quorum"]);
+  // A partition that has never had quorum has started nothing.
+  if (!quorate && properties.noQuorumPolicy === "fence" && isTrue(cib.attributes["no-quorum-panic"])) {
+    for (const node of nodes) if (node.presence !== "offline") distrust(survey, node, { kind: "no-quorum" });
+  }
+
+  const instances = completeInstances(survey, inventory.services, frozenByTicket);
+  const hasFenceMethod = properties.haveWatchdog || primitives.some(({ isFenceDevice }) => isFenceDevice);
+  const observation: Observation = {
+    quorate,
+    ...survey,
+    canFence: properties.fencingEnabled && hasFenceMethod,
+    nodes: sortNodes(nodes),
+    services: inventory.services,
+    instances,
+    links,
+    tickets: ticketsOf(cib),
+    problems: definitions.problems,
+  };
+  return { ...observation, problems: [...definitions.problems, ...problemsOf(observation)] };
+}
+
+/** Connections run on members, a guest's host may run on a remote node, and a bundle's container on either of these. */
+function tiersOf(nodes: readonly NodeDraft[], primitives: readonly Primitive[]): NodeDraft[][] {
+  const containers = new Set(primitives.flatMap(({ id, implicit }) => (implicit === "container" ? id : [])));
+  const replicas = new Set(
+    primitives.flatMap(({ hostedBy = "", connectsTo }) => (containers.has(hostedBy) ? connectsTo : [])),
+  );
+  const guests = nodes.filter(({ kind }) => kind === "guest");
+  return [
+    nodes.filter(({ kind }) => kind === "remote"),
+    guests.filter(({ name }) => !replicas.has(name)),
+    guests.filter(({ name }) => replicas.has(name)),
+  ].filter((tier) => tier.length > 0);
+}

@@ -1,0 +1,63 @@
+// The problems that the observed state has, whatever is planned.
+
+import type { Problem } from "../result.ts";
+import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
+import type { Observation } from "./state.ts";
+
+export function problemsOf(observation: Observation): Problem[] {
+  return [missingDevice, multiplyActive, unfenceable, idleStandby, heldByLock].flatMap((find) => find(observation));
+}
+
+function missingDevice(observation: Observation): Problem[] {
+  if (!isHalted(observation)) return [];
+
+  const text =
+    "Fencing is enabled but there is no fence device, so no resource is started. Configure a fence device, or set fencing-enabled=false if nothing is shared between nodes.";
+  return [{ severity: "error", code: "no-fence-device", text }];
+}
+
+function multiplyActive({ instances }: Observation): Problem[] {
+  return instances
+    .filter((instance) => instance.multiplyActive && !instance.removed)
+    .map(({ id, active, primitive }) => {
+      const nodes = active.map(({ node }) => node.name).join(", ");
+      const text = `"${id}" is active on several nodes (${nodes}), which can damage its data. The cluster applies multiple-active=${primitive.settings.multipleActive}. Find out what else starts it.`;
+      return { severity: "error", code: "multiply-active", element: id, text };
+    });
+}
+
+function unfenceable(observation: Observation): Problem[] {
+  const { canFence, definitions } = observation;
+  const obstacle = definitions.properties.fencingEnabled ? "There is no fence device" : "Fencing is disabled";
+  return [...observation.distrusted.keys()]
+    .filter((node) => node.kind !== "guest" && !isFenceable(observation, node))
+    .map(({ id, name }) => {
+      const remedy = canFence
+        ? "Only a partition with quorum may fence: bring back the missing nodes."
+        : `${obstacle}. Make sure that the node is off, then run "systole fence confirm ${name}".`;
+      const text = `Node "${name}" is unclean and cannot be fenced, so its resources are not recovered. ${remedy}`;
+      return { severity: "warning", code: "unclean-not-fenced", element: id, text };
+    });
+}
+
+function idleStandby({ nodes }: Observation): Problem[] {
+  return nodes
+    .filter((node) => node.standby === undefined && hasStandbyAttribute(node))
+    .map(({ id, name }) => {
+      const text = `Node "${name}" belongs to a bundle, so its standby attribute has no effect. Ban the bundle from the node of its container instead.`;
+      return { severity: "warning", code: "standby-ignored", element: id, text };
+    });
+}
+
+function heldByLock({ definitions, instances }: Observation): Problem[] {
+  const { fencingEnabled, shutdownLock } = definitions.properties;
+  if (fencingEnabled || !shutdownLock) return [];
+
+  const hosts = new Set(instances.flatMap(({ active }) => active.map(({ node }) => node)));
+  return [...hosts]
+    .filter(({ kind, presence, maintenance }) => kind === "member" && presence === "offline" && !maintenance)
+    .map(({ id, name }) => {
+      const text = `Node "${name}" left without stopping its resources. With shutdown-lock=true and without fencing they are not recovered, whatever shutdown-lock-limit says. Enable fencing, or set shutdown-lock=false.`;
+      return { severity: "warning", code: "shutdown-lock-blocks-recovery", element: id, text };
+    });
+}

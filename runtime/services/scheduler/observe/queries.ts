@@ -1,0 +1,53 @@
+// Questions about the observed state that several stages ask.
+
+import { flatMap } from "../../../kernel/objects.ts";
+import { isTrue } from "../../../model/values/text.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Distrust, Fact, Instance, Node, Observation } from "./state.ts";
+
+export function factOn(instance: Instance, node: Node): Fact | undefined {
+  return instance.facts.find((fact) => fact.node === node);
+}
+
+/** Its highest role on any node. */
+export function roleOf({ active }: Instance): Role {
+  return active.some((fact) => fact.role === "Promoted") ? "Promoted" : (active[0]?.role ?? "Stopped");
+}
+
+/** The instances that share its history: all copies in an anonymous clone or bundle, or else itself. */
+export function copiesOf(instance: Instance): readonly Instance[] {
+  const { service, primitive } = instance;
+  if (service.pool?.unique !== false || primitive.implicit !== undefined) return [instance];
+  return flatMap(service.rows, (row) => row.instances.filter((copy) => copy.primitive === primitive));
+}
+
+/** Its own fact on a node, or that of a copy. Without one, it has not been probed there. */
+export function sharedFactOn(instance: Instance, node: Node): Fact | undefined {
+  for (const copy of [instance, ...copiesOf(instance)]) {
+    const fact = factOn(copy, node);
+    if (fact !== undefined) return fact;
+  }
+  return undefined;
+}
+
+/** Without quorum, a partition may fence only its own members. */
+export function isFenceable({ definitions, canFence, quorate }: Observation, { presence }: Node): boolean {
+  return canFence && (quorate || definitions.properties.noQuorumPolicy === "ignore" || presence !== "offline");
+}
+
+/** A member that is to be fenced, but works until then. So do its guests, in which resources can still be stopped. */
+export function stillResponds(distrusted: ReadonlyMap<Node, Distrust>, node: Node): boolean {
+  const reason = distrusted.get(node)?.kind;
+  const isSentenced = reason === "failed-operation" || reason === "ticket-lost" || reason === "requested";
+  return isSentenced && node.kind === "member" && node.presence === "online";
+}
+
+/** Whether or not that has any effect. */
+export function hasStandbyAttribute({ state, attributes }: Node): boolean {
+  return state !== undefined && isTrue(attributes.get("standby"));
+}
+
+/** Where fencing is enabled but impossible, no resource could be recovered safely, so none is touched. */
+export function isHalted({ definitions, canFence }: Observation): boolean {
+  return definitions.properties.fencingEnabled && !canFence;
+}

@@ -1,0 +1,102 @@
+// The state of remote and guest nodes, which follows from that of their connection and their host.
+
+import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
+import { historiesOf, isProbe } from "../../../model/history/entries.ts";
+import type { Definitions, Primitive } from "../define/definitions.ts";
+import { type Inventory, orphanOf } from "./inventory.ts";
+import { stillResponds } from "./queries.ts";
+import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+
+export interface LinkDraft {
+  readonly connection: InstanceDraft;
+  readonly host: InstanceDraft | undefined;
+}
+
+/** The connections that are no longer configured, but whose nodes may still run resources. */
+export function findRemovedConnections(definitions: Definitions, primitives: readonly Primitive[]): Primitive[] {
+  const found = new Map<string, Primitive>();
+  let configured: ReadonlySet<string> | undefined;
+  for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
+    for (const history of historiesOf(state)) {
+      const { id, type, provider } = history.attributes;
+      if (type !== "remote" || provider !== "pacemaker" || id === undefined) continue;
+      configured ??= new Set(primitives.map((primitive) => primitive.id));
+      if (!configured.has(id) && !found.has(id)) found.set(id, orphanOf(definitions, history));
+    }
+  }
+  return [...found.values()];
+}
+
+/** The links to the given nodes. A host that is an orphan is known only once its node's history has been read. */
+export function linksOf({ instances }: Inventory, nodes: ReadonlyMap<string, NodeDraft>): Map<NodeDraft, LinkDraft> {
+  const links = new Map<NodeDraft, LinkDraft>();
+  for (const connection of instances.values()) {
+    const { connectsTo, hostedBy } = connection.primitive;
+    const node = connectsTo === undefined ? undefined : nodes.get(connectsTo);
+    if (node !== undefined) {
+      links.set(node, { connection, host: hostedBy === undefined ? undefined : instances.get(hostedBy) });
+    }
+  }
+  return links;
+}
+
+/** Its connection and its host are active, though they may have failed. */
+export function isConnected(link: LinkDraft | undefined): boolean {
+  if (link === undefined) return false;
+  return link.connection.facts.some(isActive) && link.host?.facts.some(isActive) !== false;
+}
+
+/** The facts of the connection and the host must be complete. */
+export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): void {
+  const { connection, host } = link;
+  const { settings } = connection.primitive;
+
+  node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
+  node.maintenance ||=
+    !settings.managed || (host ?? connection).facts.some((fact) => isActive(fact) && fact.node.maintenance);
+
+  if (connection.service.definition.kind === "bundle") node.standby = undefined;
+
+  if (host === undefined) observeRemote(survey, node, connection);
+  else observeGuest(survey, node, connection, host);
+
+  const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
+  if (isConnected(link) && !isCutOff) node.presence = "online";
+}
+
+/** It has failed, or is barred from every node. */
+export function isBroken(connection: InstanceDraft): boolean {
+  return hasFailed(connection) || connection.facts.some(({ excludes }) => excludes?.scope === "cluster");
+}
+
+function hasFailed({ facts }: InstanceDraft): boolean {
+  return facts.some((fact) => fact.failed !== undefined);
+}
+
+/** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */
+function observeRemote(survey: Survey, node: NodeDraft, connection: InstanceDraft): void {
+  const { settings, reconnectMs } = connection.primitive;
+  if (!settings.managed) return;
+
+  for (const fact of connection.facts) {
+    // With reconnect_interval, a break counts until it expires.
+    const failures = reconnectMs > 0 ? fact.failures : fact.failed?.recovery === "restart" ? [fact.failed.failure] : [];
+    const failure = failures.find((failure) => failure.operation !== "start" && !isProbe(failure));
+    if (failure === undefined) continue;
+
+    if (reconnectMs > 0) fact.excludes = { failure, scope: "cluster", shared: false };
+    if (survey.definitions.properties.fencingEnabled && !node.fenced) {
+      distrust(survey, node, { kind: "connection-lost", instance: connection });
+    }
+  }
+}
+
+function observeGuest(survey: Survey, node: NodeDraft, connection: InstanceDraft, host: InstanceDraft): void {
+  if (!host.primitive.settings.managed) return;
+
+  const isLost = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
+  const isDown = (instance: InstanceDraft): boolean =>
+    hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
+  if (isDown(host)) distrust(survey, node, { kind: "host-failed", instance: host });
+  if (isDown(connection)) distrust(survey, node, { kind: "connection-lost", instance: connection });
+}

@@ -1,0 +1,223 @@
+// The observed state of the cluster: nodes, resource instances, and what the operation history says of each.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Recovery } from "../../../model/history/replay.ts";
+import type { Definition, Definitions, Pool, Primitive, Role, Values } from "../define/definitions.ts";
+import type { Problem } from "../result.ts";
+
+export interface Node {
+  /** Position in `Observation.nodes`. */
+  readonly index: number;
+  readonly id: string;
+  readonly name: string;
+  /** A bundle's nodes are guests. */
+  readonly kind: "member" | "remote" | "guest";
+  /** pending: a member that has not finished joining. A lost node is offline. */
+  readonly presence: "online" | "pending" | "offline";
+  /** It has asked to shut down; for a remote or guest node, its connection is disabled. */
+  readonly leaving: boolean;
+  /** The attribute has no effect on a bundle's node. */
+  readonly standby?: "attribute" | "on-fail" | undefined;
+  readonly maintenance: boolean;
+  readonly isCoordinator: boolean;
+  /** It is a member that was not told to leave, so it is expected to be up. */
+  readonly expectedUp: boolean;
+  /** A remote node that has been fenced since its connection last started. */
+  readonly fenced: boolean;
+  /** The maintenance state that a remote or guest node was last told. */
+  readonly recordedMaintenance: boolean;
+  /** Permanent, transient and built-in (#uname, #kind, ...). */
+  readonly attributes: Values;
+  readonly capacity: ReadonlyMap<string, number>;
+  /** Its node_state element. */
+  readonly state?: Element | undefined;
+}
+
+/** Why a node cannot be trusted until it is fenced. */
+export type Distrust =
+  | {
+      readonly kind:
+        | "lost"
+        | "never-seen"
+        | "manager-lost"
+        | "refused"
+        | "requested"
+        | "pending-too-long"
+        | "no-quorum";
+    }
+  | { readonly kind: "connection-lost" | "host-failed" | "still-active"; readonly instance: Instance }
+  | { readonly kind: "failed-operation"; readonly instance: Instance; readonly failure: Failure }
+  | { readonly kind: "ticket-lost"; readonly instance: Instance; readonly ticket: string; readonly constraint: string };
+
+export interface Failure {
+  readonly operation: string;
+  readonly intervalMs: number;
+  /** The agent's result, and the execution status. */
+  readonly result: number;
+  readonly status: number;
+  /** Its lrm_rsc_op element. */
+  readonly entry: Element;
+}
+
+export type { Recovery };
+
+/** A recurring operation that the history shows as running. */
+export interface Monitor {
+  readonly name: string;
+  readonly intervalMs: number;
+  readonly entry: Element;
+  /** Its definition has changed since it began. */
+  readonly changed: boolean;
+}
+
+/** A failure that excludes this node, or every node: "not installed", "not configured", on-fail=stop. */
+export interface Exclusion {
+  readonly failure: Failure;
+  readonly scope: "node" | "cluster";
+  /** It holds for all copies of an anonymous clone, not only for the instance that has the fact. */
+  readonly shared: boolean;
+}
+
+/**
+ * What is known of one instance on one node. The copies of an anonymous clone have one history on a node, which only one of them has as a fact: see
+ * `sharedFactOn`.
+ */
+export interface Fact {
+  readonly node: Node;
+  /** Stopped unless it is, or may be, active. */
+  readonly role: Role;
+  /** The id of its lrm_resource element, by which the executor knows it. */
+  readonly historyId: string;
+  /** False if the history does not settle the state, so that a probe is needed. */
+  readonly known: boolean;
+  /** The failure that still needs recovery. */
+  readonly failed?: { readonly failure: Failure; readonly recovery: Recovery } | undefined;
+  /** The failures that have not expired, recovered from or not. */
+  readonly failures: readonly Failure[];
+  /** A failure that on-fail=ignore disregards. */
+  readonly ignored?: Failure | undefined;
+  /** The probe that found the agent unusable here. */
+  readonly unusable?: Failure | undefined;
+  readonly excludes?: Exclusion | undefined;
+  /** The operation that is in flight. */
+  readonly pending?: string | undefined;
+  /** A probe is in flight. */
+  readonly probing?: boolean | undefined;
+  /** It runs with other parameters, or another agent, than are configured. */
+  readonly changed?: "reload" | "restart" | undefined;
+  /** The history is that of another agent, and is to be deleted. */
+  readonly agentChanged?: boolean | undefined;
+  readonly monitors: readonly Monitor[];
+  /** Its lrm_resource element. */
+  readonly history?: Element | undefined;
+  /** The effective fail count, 0 once it has expired. */
+  readonly failCount: number;
+  readonly lastFailureEpochSeconds?: number | undefined;
+  /** Its fail count is to be cleared, and why. */
+  readonly forgiven?: "expired" | "parameters-changed" | "removed" | undefined;
+  /** migration-threshold does not apply: the operation that failed has been reconfigured, or it is a bundle's connection, which follows its container. */
+  readonly retried?: boolean | undefined;
+  /** It was stopped, or is about to be, by this node's shutdown, and is locked to it (shutdown-lock). */
+  readonly lockedAtEpochSeconds?: number | undefined;
+  /** The history records a lock that has expired or been overtaken by a start, and is to be deleted. */
+  readonly lockEnded?: boolean | undefined;
+}
+
+/** A live migration that the history shows as unfinished. */
+export interface Migration {
+  /**
+   * half-done: migrate_to has succeeded, and migrate_from has not run.
+   * unconfirmed: likewise, and the source has since been stopped.
+   * source-not-stopped: both have succeeded. The source's fact is Stopped, but it still needs a stop.
+   * target-not-stopped: the source was lost during migrate_to. The target may hold a partial copy, and needs a stop.
+   */
+  readonly kind: "half-done" | "unconfirmed" | "source-not-stopped" | "target-not-stopped";
+  readonly source: Node;
+  readonly target: Node;
+}
+
+/** One copy of a primitive. */
+export interface Instance {
+  /** Position in `Observation.instances`. */
+  readonly index: number;
+  /** The primitive's id, with `:N` in a clone or bundle. */
+  readonly id: string;
+  readonly primitive: Primitive;
+  readonly service: Service;
+  readonly row: Row;
+  /** One for each node with history or a fail count. */
+  readonly facts: readonly Fact[];
+  /** The facts whose role is not Stopped; more than one is a fault. The one to keep, such as a migration's target, comes first. */
+  readonly active: readonly Fact[];
+  readonly migrations: readonly Migration[];
+  /** It is active on several nodes, not counting an unfinished migration or a lost node that it need not wait for. */
+  readonly multiplyActive: boolean;
+  /** Why the cluster must not start, stop or move it. */
+  readonly frozen?:
+    | "unmanaged"
+    | "maintenance"
+    | "node-maintenance"
+    | "failed"
+    | "multiple-active"
+    | "ticket"
+    | undefined;
+  /** It is not in the configuration: an orphan, or an instance beyond clone-max. */
+  readonly removed: boolean;
+}
+
+/** Instances that are placed together: a primitive, a group, one copy of a clone, or a bundle's replica. */
+export interface Row {
+  /** Position in `Service.rows`, and the N of `:N`. */
+  readonly index: number;
+  /** In start order. In a bundle: address, container, connection, content. */
+  readonly instances: readonly Instance[];
+  /** It is beyond clone-max, and exists only to be stopped. */
+  readonly surplus: boolean;
+}
+
+/** A top-level resource. */
+export interface Service {
+  readonly id: string;
+  readonly definition: Definition;
+  readonly rows: readonly Row[];
+  /** It is known only from the history. */
+  readonly orphan: boolean;
+  /** For a clone or bundle; its size is resolved. */
+  readonly pool?: (Pool & { readonly size: number }) | undefined;
+}
+
+/** The resources behind a remote or guest node. */
+export interface Link {
+  readonly connection: Instance;
+  /** For a guest node: its machine or container. */
+  readonly host?: Instance | undefined;
+}
+
+export interface Ticket {
+  readonly id: string;
+  readonly granted: boolean;
+  readonly standby: boolean;
+  readonly lastGrantedEpochSeconds?: number | undefined;
+  readonly element?: Element | undefined;
+}
+
+export interface Observation {
+  readonly definitions: Definitions;
+  readonly quorate: boolean;
+  /** Fencing is enabled and there is a device or a watchdog. */
+  readonly canFence: boolean;
+  /** Sorted by name. */
+  readonly nodes: readonly Node[];
+  /** In configuration order, then orphans. */
+  readonly services: readonly Service[];
+  readonly instances: readonly Instance[];
+  readonly links: ReadonlyMap<Node, Link>;
+  /** The unclean nodes, by membership and failures. */
+  readonly distrusted: ReadonlyMap<Node, Distrust>;
+  /** Every failed operation that has not expired, for display. */
+  readonly failures: readonly { readonly instance: Instance; readonly node: Node; readonly failure: Failure }[];
+  readonly tickets: ReadonlyMap<string, Ticket>;
+  /** When a failure or a lock expires, or a pending node times out. */
+  readonly recheckAtEpochSeconds?: number | undefined;
+  readonly problems: readonly Problem[];
+}

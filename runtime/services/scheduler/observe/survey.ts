@@ -1,0 +1,72 @@
+// The observation while it is being assembled. Only this stage sees its parts as writable.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Entry } from "../../../model/history/entries.ts";
+import type { Definitions } from "../define/definitions.ts";
+import type { Distrust, Fact, Failure, Instance, Migration, Node, Observation, Row, Service } from "./state.ts";
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+export type NodeDraft = Writable<Node>;
+
+export interface FactDraft extends Writable<Fact> {
+  readonly node: NodeDraft;
+}
+
+export interface InstanceDraft extends Writable<Instance> {
+  readonly service: ServiceDraft;
+  readonly facts: FactDraft[];
+  readonly migrations: Migration[];
+}
+
+export interface RowDraft extends Row {
+  readonly instances: InstanceDraft[];
+}
+
+export interface ServiceDraft extends Service {
+  readonly rows: RowDraft[];
+}
+
+/** A resource's history on one node. */
+export interface History {
+  readonly id: string;
+  readonly node: NodeDraft;
+  /** Absent if the node has only a fail count. */
+  readonly element: Element | undefined;
+  readonly entries: readonly Entry[];
+}
+
+export interface Survey {
+  readonly definitions: Definitions;
+  readonly distrusted: Map<Node, Distrust>;
+  readonly failures: Observation["failures"][number][];
+  recheckAtEpochSeconds: number | undefined;
+}
+
+/** The first reason stands. */
+export function distrust(survey: Survey, node: Node, reason: Distrust): void {
+  if (!survey.distrusted.has(node)) survey.distrusted.set(node, reason);
+}
+
+export function recheckAt(survey: Survey, epochSeconds: number): void {
+  if (epochSeconds <= survey.definitions.nowEpochSeconds) return;
+  survey.recheckAtEpochSeconds = Math.min(epochSeconds, survey.recheckAtEpochSeconds ?? epochSeconds);
+}
+
+export function failureOf({ operation, intervalMs, result, status, element }: Entry): Failure {
+  return { operation, intervalMs, result, status, entry: element };
+}
+
+export function isActive({ role }: Pick<Fact, "role">): boolean {
+  return role !== "Stopped";
+}
+
+/** The instance's fact on a node, which is added if the node has no history of it. */
+export function ensureFact(instance: InstanceDraft, node: NodeDraft, historyId: string): FactDraft {
+  const known = instance.facts.find((fact) => fact.node === node);
+  if (known !== undefined) return known;
+
+  const fact: FactDraft = { node, historyId, role: "Stopped", known: false, monitors: [], failures: [], failCount: 0 };
+  instance.facts.push(fact);
+  return fact;
+}

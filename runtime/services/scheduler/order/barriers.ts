@@ -1,0 +1,53 @@
+// The removal of duplicate edges, and of barriers that order nothing or join nothing.
+
+import { NONE } from "../../../kernel/objects.ts";
+import type { Edge, Inputs, Plan, Task } from "./plan.ts";
+
+/** Up to this length, searching a list is faster than building a set. */
+const SHORT_LIST = 40;
+
+export function withoutIdleBarriers(plan: Plan): Plan {
+  // Each task comes after those that it waits for.
+  const inputs = new Map<Task, readonly Edge[]>();
+  plan.inputs.forEach((edges, task) => {
+    const direct = directEdges(edges, inputs);
+    if (direct.length > 0) inputs.set(task, direct);
+  });
+
+  const awaited = new Set<Task>();
+  const isNeeded = (task: Task) => task.kind !== "barrier" || awaited.has(task);
+  for (const task of [...inputs.keys()].reverse()) {
+    if (isNeeded(task)) addBarriers(awaited, inputs.get(task) ?? NONE);
+    else inputs.delete(task);
+  }
+  return { ...plan, tasks: plan.tasks.filter(isNeeded), inputs };
+}
+
+function addBarriers(barriers: Set<Task>, edges: readonly Edge[]): void {
+  for (const { first } of edges) if (first.kind === "barrier") barriers.add(first);
+}
+
+/** One edge for each task that is waited for. */
+function directEdges(edges: readonly Edge[], inputs: Inputs): readonly Edge[] {
+  const direct: Edge[] = [];
+  const firsts = edges.length > SHORT_LIST ? new Set<Task>() : undefined;
+  for (const edge of edges) {
+    const input = edge.first.kind === "barrier" ? bypass(edge, inputs.get(edge.first) ?? NONE) : edge;
+    if (input === undefined || (firsts?.has(input.first) ?? waitsFor(direct, input.first))) continue;
+    firsts?.add(input.first);
+    direct.push(input);
+  }
+  return direct;
+}
+
+function waitsFor(edges: readonly Edge[], task: Task): boolean {
+  for (const { first } of edges) if (first === task) return true;
+  return false;
+}
+
+/** A barrier that joins nothing is replaced by its input. An edge that replaces two keeps the rule that says more. */
+function bypass(edge: Edge, barrierInputs: readonly Edge[]): Edge | undefined {
+  if (barrierInputs.length > 1) return edge;
+  const input = barrierInputs[0];
+  return input === undefined || edge.rule === "phase" ? input : { ...edge, first: input.first };
+}

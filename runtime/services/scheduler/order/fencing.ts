@@ -1,0 +1,126 @@
+// The order around fencing and unfencing.
+//
+// A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
+
+import { NONE } from "../../../kernel/objects.ts";
+import { factOn, sharedFactOn } from "../observe/queries.ts";
+import type { Instance } from "../observe/state.ts";
+import type { NodeStep, RoleStep } from "../steps/step.ts";
+import type { Context } from "./context.ts";
+import { IDLE } from "./phases.ts";
+
+export function orderFencing(context: Context): void {
+  const fences = context.agenda.nodeStepsOf("fence");
+  if (fences.length === 0) return;
+
+  orderFences(context, fences);
+  orderImpliedSteps(context);
+  orderRecovery(context, fences);
+}
+
+function requiresFencing({ primitive }: Instance): boolean {
+  return primitive.settings.requires === "fencing" || primitive.settings.requires === "unfencing";
+}
+
+function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
+  const { definitions, links } = agenda.cluster;
+  const real = fences.filter((fence) => fence.implied === undefined);
+  const others = real.filter((fence) => !fence.node.isCoordinator);
+  const coordinator = real.filter((fence) => fence.node.isCoordinator);
+
+  draft.link(others, coordinator, "coordinator-last");
+  if (!definitions.properties.concurrentFencing) {
+    const oneByOne = others.map((fence) => [fence]);
+    draft.chain(oneByOne, "serial-fencing");
+  }
+
+  const fenceOf = agenda.byNode("fence");
+  for (const fence of fences) {
+    const link = fence.implied === undefined ? undefined : links.get(fence.node);
+    if (link === undefined) continue;
+
+    const hostStops = link.host === undefined ? NONE : agenda.stepsOf(link.host, "stop");
+    for (const stop of hostStops.length > 0 ? hostStops : agenda.stepsOf(link.connection, "stop")) {
+      const hostFence = stop.implied === "fence" ? fenceOf.get(stop.node) : undefined;
+      draft.link(hostFence === undefined ? [stop] : [stop, hostFence], [fence], "host");
+    }
+  }
+}
+
+/** A resource that does not require fencing counts as stopped when its node is lost, but not while that is online. */
+function stopsOnlyByFence({ instance, node }: RoleStep): boolean {
+  const { isFenceDevice, connectsTo } = instance.primitive;
+  if (requiresFencing(instance) || node.kind === "guest") return true;
+  return node.presence === "online" && !isFenceDevice && connectsTo === undefined;
+}
+
+function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
+  const fenceOf = agenda.byNode("fence");
+
+  for (const step of agenda.roleSteps) {
+    const fence = step.implied === "fence" ? fenceOf.get(step.node) : undefined;
+    if (fence === undefined) continue;
+
+    const pool = scopes.poolOf(step.instance);
+    if (!stopsOnlyByFence(step)) {
+      // The other copies are not told of a stop that may not have happened yet.
+      const { completion, exit } = pool === undefined ? IDLE : phases.of(pool, "stop");
+      if (completion !== exit) draft.link([fence], completion, "fence");
+      continue;
+    }
+
+    const rule = fence.implied === undefined ? "fence" : "guest-fence";
+    const stopsTogether = step.operation === "stop" && step.instance.migrations.length === 0;
+    draft.link([fence], stopsTogether ? agenda.stepsOf(step.instance, "stop") : [step], rule);
+
+    // The surviving copies stop after the fence too, since their stops may need the lost node to be gone.
+    const whole = pool ?? scopes.parentOf(scopes.ofInstance(step.instance));
+    if (step.operation === "stop" && whole !== undefined && whole.kind !== "bundle") {
+      draft.link([fence], phases.of(whole, "stop").entry, rule);
+    }
+  }
+}
+
+function orderRecovery({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
+  const isOfGuest = ({ implied }: NodeStep) => implied !== undefined;
+  const allFenced = draft.join(
+    "all_fenced",
+    fences.filter((fence) => !isOfGuest(fence)),
+  );
+  const guestsFenced = draft.join("guests_fenced", fences.filter(isOfGuest));
+  const isRecovery = ({ operation }: RoleStep) =>
+    operation === "start" || operation === "promote" || operation === "migrate_to";
+
+  for (const step of agenda.roleSteps.filter(isRecovery)) {
+    if (requiresFencing(step.instance)) {
+      draft.link(allFenced, [step], "recovery");
+      draft.link(guestsFenced, [step], "guest-recovery");
+    } else if (step.operation === "start" && step.instance.primitive.settings.requires === "quorum") {
+      // Another copy of a group may have had only some of its members probed.
+      const lookUp = step.instance.row.instances.length > 1 ? factOn : sharedFactOn;
+      const unprobed = fences.filter(({ node }) => lookUp(step.instance, node)?.known !== true);
+      for (const fence of unprobed) draft.link([fence], [step], isOfGuest(fence) ? "guest-recovery" : "recovery");
+    }
+  }
+
+  // Clearing a connection's failure lets it reconnect, which would hide that its node is unclean.
+  for (const fence of fences) {
+    const connection = agenda.cluster.links.get(fence.node)?.connection;
+    if (connection !== undefined) draft.link([fence], agenda.choresOf(connection, "clear-failures"), "recovery");
+  }
+}
+
+export function orderUnfencing({ agenda, draft }: Context): void {
+  const unfenceOf = agenda.byNode("unfence");
+  if (unfenceOf.size === 0) return;
+
+  for (const task of [...agenda.roleSteps, ...agenda.chores]) {
+    const { isFenceDevice, settings } = task.instance.primitive;
+    const unfence = unfenceOf.get(task.node);
+    if (unfence === undefined || !(isFenceDevice || settings.requires === "unfencing")) continue;
+
+    const operation = task.kind === "role" ? task.operation : task.kind;
+    if (operation === "probe" || operation === "start") draft.link([unfence], [task], "unfencing");
+    if (operation === "stop" && !isFenceDevice) draft.link([task], [unfence], "stop-before-unfencing");
+  }
+}

@@ -1,0 +1,32 @@
+// The order around guests whose contents are unknown. Any resource may be active in a guest that has not been probed.
+
+import { NONE } from "../../../kernel/objects.ts";
+import { sharedFactOn } from "../observe/queries.ts";
+import type { Context } from "./context.ts";
+
+export function orderUnprobedGuests({ agenda, draft }: Context): void {
+  const guests = [...agenda.cluster.links].flatMap(([node, { host }]) =>
+    host === undefined || host.primitive.implicit !== undefined ? NONE : { node, machine: host },
+  );
+  if (guests.length === 0) return;
+
+  const machines = new Set(guests.map(({ machine }) => machine));
+  const starts = agenda.roleSteps.filter(({ operation, instance }) => {
+    const { isFenceDevice, connectsTo } = instance.primitive;
+    return operation === "start" && !isFenceDevice && connectsTo === undefined && !machines.has(instance);
+  });
+
+  // A guest that seems stopped may be found running.
+  const probes = guests.flatMap(({ machine }) =>
+    machine.active.length > 0 ? NONE : agenda.choresOf(machine, "probe"),
+  );
+  draft.link(draft.join("guests_probed", probes), starts, "unprobed-guest");
+
+  // A guest that stops will not be probed, so only its stop settles the question.
+  const stopping = guests.filter(({ machine }) => agenda.stepsOf(machine, "stop").length > 0);
+  const stops = stopping.flatMap(({ machine }) => agenda.stepsOf(machine, "stop"));
+  const unsettled = starts.filter(({ instance }) =>
+    stopping.some(({ node }) => sharedFactOn(instance, node) === undefined),
+  );
+  draft.link(draft.join("guests_stopped", stops), unsettled, "unprobed-guest");
+}

@@ -1,0 +1,38 @@
+// The meaning of precedences for live migration, which stands for both a stop and a start.
+
+import { flatMap } from "../../../kernel/objects.ts";
+import type { RoleStep } from "../steps/step.ts";
+import type { Context } from "./context.ts";
+import type { Precedence } from "./precedences.ts";
+import type { Scope } from "./scopes.ts";
+
+export function orderMigrations(context: Context, precedences: readonly Precedence[]): void {
+  const { agenda, draft, phases } = context;
+  if (!agenda.roleSteps.some((step) => step.migration !== undefined)) return;
+
+  const stepsIn = (scope: Scope, operation: RoleStep["operation"]) =>
+    flatMap(scope.instances, (instance) => agenda.stepsOf(instance, operation));
+
+  for (const { first, firstVerb, later, laterVerb, ordering, sameNode } of precedences) {
+    if (laterVerb !== "start" && laterVerb !== "stop") continue;
+    const departures = stepsIn(later, "migrate_to");
+    if (departures.length === 0) continue;
+
+    if (sameNode === true) {
+      for (const departure of departures) {
+        const onTarget = stepsIn(first, firstVerb).filter((step) => step.node === departure.migration?.target);
+        draft.link(onTarget, [departure], "before-arrival");
+      }
+      continue;
+    }
+
+    // Primitives that migrate together go in their start order, and only then are stopped on their sources.
+    const rule = later.kind === "instance" ? "before-migration" : "before-arrival";
+    const arrivals = stepsIn(first, "migrate_from");
+    if (firstVerb === "start") draft.link(arrivals, departures, rule, ordering);
+
+    const together =
+      first.kind === "instance" && arrivals.length > 0 && (firstVerb === "start" || laterVerb === "stop");
+    if (!together) draft.link(phases.of(first, firstVerb).exit, departures, rule, ordering);
+  }
+}

@@ -1,0 +1,94 @@
+// Phases: all the steps of one verb in one scope, enclosed by barriers and by the pool's notifications.
+//
+//   announcement -> pre-notifications -> entry -> steps -> completion -> post-notifications -> exit
+
+import { append, NONE } from "../../../kernel/objects.ts";
+import type { Verb } from "../compile/cluster.ts";
+import type { Instance } from "../observe/state.ts";
+import type { Agenda } from "./agenda.ts";
+import type { Draft } from "./draft.ts";
+import type { Task } from "./plan.ts";
+import type { Scope, Scopes } from "./scopes.ts";
+
+/** Without notifications, the announcement is the entry and the completion is the exit. An instance's steps are all four. */
+interface Phase {
+  readonly announcement: readonly Task[];
+  readonly entry: readonly Task[];
+  readonly completion: readonly Task[];
+  readonly exit: readonly Task[];
+}
+
+type Notification = Extract<Task, { readonly kind: "notify" }>;
+
+/** In the order of an instance's lifecycle. */
+export const VERBS: readonly Verb[] = ["demote", "stop", "start", "promote"];
+
+export function activates(verb: Verb): boolean {
+  return verb === "start" || verb === "promote";
+}
+
+/** A scope in which nothing happens passes no order on. */
+export const IDLE: Phase = { announcement: NONE, entry: NONE, completion: NONE, exit: NONE };
+
+export class Phases {
+  readonly #draft: Draft;
+  readonly #agenda: Agenda;
+  readonly #notifications = new Map<Scope | undefined, Notification[]>();
+  readonly #phases: Record<Verb, Map<Scope, Phase>> = {
+    demote: new Map(),
+    stop: new Map(),
+    start: new Map(),
+    promote: new Map(),
+  };
+
+  constructor(draft: Draft, agenda: Agenda, scopes: Scopes) {
+    this.#draft = draft;
+    this.#agenda = agenda;
+    for (const chore of agenda.chores) {
+      if (chore.kind === "notify") append(this.#notifications, scopes.poolOf(chore.instance), chore);
+    }
+  }
+
+  of(scope: Scope, verb: Verb): Phase {
+    const known = this.#phases[verb].get(scope);
+    if (known !== undefined) return known;
+
+    const phase = scope.kind === "instance" ? this.#ofInstance(scope, verb) : this.#ofCollection(scope, verb);
+    this.#phases[verb].set(scope, phase);
+    return phase;
+  }
+
+  #ofInstance({ instances: [instance] }: Scope, verb: Verb): Phase {
+    const steps = instance === undefined ? NONE : this.#agenda.stepsOf(instance, verb);
+    return steps.length === 0 ? IDLE : { announcement: steps, entry: steps, completion: steps, exit: steps };
+  }
+
+  #ofCollection(scope: Scope, verb: Verb): Phase {
+    const draft = this.#draft;
+    const parts = scope.parts.map((part) => this.of(part, verb)).filter((part) => part !== IDLE);
+    const notifications = this.#notifications.get(scope)?.filter((chore) => chore.verb === verb) ?? NONE;
+
+    // A pool may count as started although some starts are blocked or in flight. Its phase then still passes the order on.
+    const isEmpty = parts.length === 0 && notifications.length === 0;
+    const isUnsettled = (instance: Instance) =>
+      this.#agenda.isBlocked(instance, verb) || instance.active.some(({ pending }) => pending === verb);
+    if (isEmpty && !scope.instances.some(isUnsettled)) return IDLE;
+
+    const barrier = (point: keyof Phase) => [draft.barrier(`${scope.id}_${verb}_${point}`)];
+    const entry = barrier("entry");
+    const completion = barrier("completion");
+    if (parts.length === 0) draft.link(entry, completion, "phase");
+    for (const part of parts) {
+      draft.link(entry, part.entry, "phase");
+      draft.link(part.exit, completion, "phase");
+    }
+    if (notifications.length === 0) return { announcement: entry, entry, completion, exit: completion };
+
+    const announcement = barrier("announcement");
+    const exit = barrier("exit");
+    const sent = (phase: Notification["phase"]) => notifications.filter((chore) => chore.phase === phase);
+    draft.chain([announcement, sent("pre"), entry], "notification");
+    draft.chain([completion, sent("post"), exit], "notification");
+    return { announcement, entry, completion, exit };
+  }
+}

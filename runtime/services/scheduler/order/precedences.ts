@@ -1,0 +1,142 @@
+// Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Cluster, Ordering, Subject, Verb } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Instance } from "../observe/state.ts";
+import type { Context } from "./context.ts";
+import { activates, IDLE, VERBS } from "./phases.ts";
+import type { Rule } from "./rules.ts";
+import type { Scope } from "./scopes.ts";
+
+/** One phase comes before another. It holds for their steps, and has consequences for migrations and probes. */
+export interface Precedence {
+  readonly first: Scope;
+  readonly firstVerb: Verb;
+  readonly later: Scope;
+  readonly laterVerb: Verb;
+  readonly rule: Rule;
+  readonly ordering?: Ordering;
+  /** It holds only between tasks on the same node. */
+  readonly sameNode?: boolean;
+}
+
+/** The verbs by which an instance takes, and gives up, the role that a colocation names. */
+const ROLE_CHANGES: Record<Role, { readonly arrivals: readonly Verb[]; readonly departures: readonly Verb[] }> = {
+  Stopped: { arrivals: [], departures: [] },
+  Started: { arrivals: ["start"], departures: ["stop"] },
+  Unpromoted: { arrivals: ["start", "demote"], departures: ["stop", "promote"] },
+  Promoted: { arrivals: ["promote"], departures: ["demote"] },
+};
+
+export function precedencesOf(context: Context): readonly Precedence[] {
+  return [...sequences(context), ...foundations(context), ...constraints(context), ...antiColocations(context)];
+}
+
+/** The members of a group, and the copies of an ordered clone. */
+function* sequences({ phases, scopes }: Context): Iterable<Precedence> {
+  for (const { kind, parts, ordered } of scopes.collections) {
+    if (!ordered) continue;
+    const rule = kind === "group" ? "group" : "ordered-clone";
+
+    for (const verb of VERBS) {
+      let neighbour: Scope | undefined;
+      let lastBusy: Scope | undefined;
+      for (const later of activates(verb) ? parts : parts.toReversed()) {
+        const busy = phases.of(later, verb) !== IDLE;
+        if (busy && lastBusy !== undefined) yield { first: lastBusy, firstVerb: verb, later, laterVerb: verb, rule };
+
+        // An idle member has no step to wait for, but it may have probes.
+        const probesMatter = (verb === "start" && kind === "group") || (verb === "stop" && busy);
+        if (probesMatter && neighbour !== undefined && !(busy && neighbour === lastBusy)) {
+          yield { first: neighbour, firstVerb: verb, later, laterVerb: verb, rule };
+        }
+
+        neighbour = later;
+        if (busy) lastBusy = later;
+      }
+    }
+  }
+}
+
+/** What an instance runs on starts before it, and stops after it. */
+function* foundations({ agenda, scopes }: Context): Iterable<Precedence> {
+  for (const [below, above, rule] of supports(agenda.cluster)) {
+    const foundation = scopes.ofInstance(below);
+    const dependent = scopes.ofInstance(above);
+    yield { first: foundation, firstVerb: "start", later: dependent, laterVerb: "start", rule };
+    yield { first: dependent, firstVerb: "stop", later: foundation, laterVerb: "stop", rule };
+  }
+}
+
+function* supports({ instances }: Cluster): Iterable<readonly [below: Instance, above: Instance, rule: Rule]> {
+  let byId: ReadonlyMap<string, Instance> | undefined;
+
+  for (const instance of instances) {
+    const { implicit, hostedBy } = instance.primitive;
+    if (implicit === "container") {
+      const address = instance.row.instances.find(({ primitive }) => primitive.implicit === "address");
+      if (address !== undefined) yield [address, instance, "replica"];
+    }
+    if (hostedBy !== undefined) {
+      byId ??= new Map(instances.map((candidate) => [candidate.id, candidate]));
+      const host = byId.get(hostedBy);
+      if (host !== undefined) yield [host, instance, "host"];
+    }
+  }
+}
+
+/** Where only some prerequisites are needed (clone-min, require-all=false), all that can run are still waited for. */
+function* constraints({ agenda, phases, scopes }: Context): Iterable<Precedence> {
+  for (const ordering of agenda.cluster.orderings) {
+    const later = scopes.ofSubject(ordering.then.subject);
+    for (const { subject, verb } of ordering.first) {
+      const first = scopes.ofSubject(subject);
+
+      // A member cannot start after its own group has, so such a constraint gives way.
+      const isOwnPart = verb === "start" && scopes.parentOf(later) === first;
+      const rule = ordering.kind === "mandatory" && !isOwnPart ? "constraint" : "optional-constraint";
+      const laterVerb = ordering.then.verb;
+      yield { first, firstVerb: verb, later, laterVerb, rule, ordering };
+
+      // A bundle whose primary changes counts as started only when the content that leaves has stopped.
+      const content = first.kind === "bundle" && verb === "start" ? first.parts.at(-1) : undefined;
+      if (content !== undefined && activates(laterVerb) && phases.of(content, "promote") !== IDLE)
+        yield { first: content, firstVerb: "stop", later, laterVerb, rule: "optional-constraint", ordering };
+    }
+  }
+}
+
+function* antiColocations(context: Context): Iterable<Precedence> {
+  for (const { score, dependent, dependentRole, primary, primaryRole } of context.agenda.cluster.colocations) {
+    if (score > -INFINITY) continue;
+    yield* makeWay(context, [dependent, dependentRole], [primary, primaryRole]);
+    yield* makeWay(context, [primary, primaryRole], [dependent, dependentRole]);
+  }
+}
+
+function* makeWay(
+  { scopes }: Context,
+  [leaving, leavingRole = "Started"]: readonly [Subject, Role | undefined],
+  [arriving, arrivingRole = "Started"]: readonly [Subject, Role | undefined],
+): Iterable<Precedence> {
+  const first = scopes.ofSubject(leaving);
+  const later = scopes.ofSubject(arriving);
+  const sameNode = first.kind === "instance" && later.kind === "instance";
+
+  for (const firstVerb of ROLE_CHANGES[leavingRole].departures) {
+    for (const laterVerb of ROLE_CHANGES[arrivingRole].arrivals) {
+      yield { first, firstVerb, later, laterVerb, rule: "anti-colocation", sameNode };
+    }
+  }
+}
+
+/** Adds the edges between the steps of each precedence. */
+export function orderPrecedences({ draft, phases }: Context, precedences: readonly Precedence[]): void {
+  for (const { first, firstVerb, later, laterVerb, rule, ordering, sameNode } of precedences) {
+    const { exit } = phases.of(first, firstVerb);
+    const { entry } = phases.of(later, laterVerb);
+    if (sameNode === true) draft.linkOnSameNode(exit, entry, rule);
+    else draft.link(exit, entry, rule, ordering);
+  }
+}

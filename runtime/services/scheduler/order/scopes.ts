@@ -1,0 +1,101 @@
+// Scopes: the tree of things that start or stop as a whole, from a top-level resource down to its instances.
+
+import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
+import type { Cluster, Subject } from "../compile/cluster.ts";
+import type { Instance, Row, Service } from "../observe/state.ts";
+
+export interface Scope {
+  /** pool: the copies of a clone, or of a bundle's primitive. selection: the part of a resource that a constraint names. */
+  readonly kind: "instance" | "group" | "pool" | "bundle" | "selection";
+  readonly id: string;
+  readonly parts: readonly Scope[];
+  readonly instances: readonly Instance[];
+  /** Its parts start one after another. */
+  readonly ordered: boolean;
+}
+
+export class Scopes {
+  /** Every group, pool and bundle, each after its parts. */
+  readonly collections: Scope[] = [];
+  readonly #instances = new Map<Instance, Scope>();
+  readonly #services = new Map<Service, Scope>();
+  readonly #selections = new Map<Subject, Scope>();
+  readonly #parents = new Map<Scope, Scope>();
+  readonly #pools = new Map<Instance, Scope>();
+
+  constructor(cluster: Cluster) {
+    for (const service of cluster.services) this.#services.set(service, this.#build(service));
+  }
+
+  ofInstance(instance: Instance): Scope {
+    const known = this.#instances.get(instance);
+    if (known !== undefined) return known;
+
+    const scope: Scope = { kind: "instance", id: instance.id, parts: NONE, instances: [instance], ordered: false };
+    this.#instances.set(instance, scope);
+    return scope;
+  }
+
+  ofSubject(subject: Subject): Scope {
+    const known = subject.whole ? this.#services.get(subject.service) : this.#selections.get(subject);
+    if (known !== undefined) return known;
+
+    const scope = this.#select(subject.id, flat(subject.rows));
+    this.#selections.set(subject, scope);
+    return scope;
+  }
+
+  /** The group, pool or bundle that directly contains the scope. */
+  parentOf(scope: Scope): Scope | undefined {
+    return this.#parents.get(scope);
+  }
+
+  poolOf(instance: Instance): Scope | undefined {
+    return this.#pools.get(instance);
+  }
+
+  #select(id: string, instances: readonly Instance[]): Scope {
+    const parts = instances.map((instance) => this.ofInstance(instance));
+    const [only] = parts;
+    return only !== undefined && parts.length === 1
+      ? only
+      : { kind: "selection", id, parts, instances, ordered: false };
+  }
+
+  #build({ id, definition, rows }: Service): Scope {
+    const instances = flatMap(rows, (row) => row.instances);
+    const scopesOf = (members: readonly Instance[]) => members.map((member) => this.ofInstance(member));
+
+    switch (definition.kind) {
+      case "primitive":
+        return this.#select(id, instances);
+      case "group":
+        return this.#collect("group", id, scopesOf(instances), definition.ordered);
+      case "clone": {
+        const { content, pool } = definition;
+        const copyOf = (row: Row) =>
+          content.kind === "group"
+            ? [this.#collect("group", `${content.id}:${row.index}`, scopesOf(row.instances), content.ordered)]
+            : scopesOf(row.instances);
+        return this.#collect("pool", id, flatMap(rows, copyOf), pool.ordered);
+      }
+      case "bundle": {
+        const containers = instances.filter(({ primitive }) => primitive.implicit === "container");
+        const contents = instances.filter(({ primitive }) => primitive.implicit === undefined);
+        const pool = this.#collect("pool", `${id}-content`, scopesOf(contents), true);
+        return this.#collect("bundle", id, [...scopesOf(containers), pool], false);
+      }
+    }
+  }
+
+  #collect(kind: Scope["kind"], id: string, parts: readonly Scope[], ordered: boolean): Scope {
+    const scope: Scope = { kind, id, parts, instances: flatMap(parts, (part) => part.instances), ordered };
+    this.collections.push(scope);
+
+    for (const part of parts) this.#parents.set(part, scope);
+    if (kind === "pool") {
+      for (const instance of scope.instances) this.#pools.set(instance, scope);
+    }
+    return scope;
+  }
+}

@@ -1,0 +1,140 @@
+// The order of placement: connections first, then by priority, and every primary before its dependents.
+
+import { flat, flatMap } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import { advise, type Board, closureOf, sheetFor } from "./board.ts";
+import type { Bond } from "./bonds.ts";
+import { compareCapacity } from "./capacity.ts";
+import { compareText, ranked } from "./lists.ts";
+import { influencesOn, preferenceTerm, primaryPreferences } from "./look-ahead.ts";
+import { currentNodeOf, leadOf, type Party } from "./rows.ts";
+import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
+
+/** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
+export type Task =
+  | { readonly kind: "follow"; readonly bond: Bond }
+  | { readonly kind: "consult"; readonly instance: Instance }
+  /** An instance, or a clone or bundle with all its instances. */
+  | { readonly kind: "decide"; readonly party: Party };
+
+type Item = Task | { readonly kind: "visit"; readonly party: Party };
+
+/** A claim counts at most this many primaries, which keeps long chains linear. */
+const MAX_PRIMARIES = 32;
+
+export function agendaOf(board: Board, services: readonly Service[]): Task[] {
+  const parties = flatMap(services, partiesOf);
+  const connections = parties.filter(
+    (party): party is Instance => "row" in party && party.primitive.connectsTo !== undefined,
+  );
+  const roots = [...connections, ...parties];
+
+  const tasks: Task[] = [];
+  const visited = new Set<Party>();
+  const pending = roots.map((party): Item => ({ kind: "visit", party })).reverse();
+  for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
+    if (item.kind !== "visit") tasks.push(item);
+    else if (!visited.has(item.party)) {
+      visited.add(item.party);
+      for (const next of itemsFor(board, item.party).reverse()) pending.push(next);
+    }
+  }
+  return tasks;
+}
+
+function partiesOf(service: Service): readonly Party[] {
+  return service.pool === undefined ? flatMap(service.rows, (row) => row.instances) : [service];
+}
+
+function itemsFor({ bonds }: Board, party: Party): Item[] {
+  const members = "row" in party ? [] : flatMap(party.rows, (row) => row.instances);
+  const needs = flatMap([party, ...members], (member) => bonds.byDependent.get(member) ?? []).filter(
+    ({ primary }) => !("row" in primary) || primary.service !== party,
+  );
+
+  const consultation: Item[] = "row" in party ? [{ kind: "consult", instance: party }] : [];
+  return [
+    ...flatMap(needs, (bond) => (isMandatory(bond.score) ? itemsForBond(bond) : [])),
+    ...consultation,
+    ...flatMap(needs, (bond) => (isMandatory(bond.score) ? [] : itemsForBond(bond))),
+    { kind: "decide", party },
+  ];
+}
+
+function itemsForBond(bond: Bond): Item[] {
+  const primaries = "row" in bond.primary ? flat(bond.primaryRows) : [bond.primary];
+  return [...primaries.map((party): Item => ({ kind: "visit", party })), { kind: "follow", bond }];
+}
+
+/** Where capacity counts, running services claim theirs first, and then those with the strongest preferences. */
+export function servicesByPrecedence(board: Board): Service[] {
+  const { services, definitions } = board.cluster;
+  const byPriority = ranked(services, ({ definition }) => [definition.settings.priority]);
+  if (definitions.properties.placement === "default") return byPriority;
+
+  const nodes = nodesByPrecedence(board);
+  const claims = byPriority.map((service) => claimOf(board, service, nodes));
+  return claims.sort(compareClaims).map(({ service }) => service);
+}
+
+/** The order in which claims are compared: that in which the nodes would be filled. */
+function nodesByPrecedence(board: Board): Node[] {
+  const { nodes, definitions } = board.cluster;
+  const isOpen = (node: Node) => Number(closureOf(board, node) === undefined);
+  return nodes.toSorted(
+    (left, right) =>
+      isOpen(right) - isOpen(left) ||
+      (definitions.properties.placement === "balanced" ? compareCapacity(board, right, left) : 0) ||
+      compareText(left.name, right.name),
+  );
+}
+
+interface Claim {
+  readonly service: Service;
+  /** The score on its current node. */
+  readonly current: number;
+  readonly scores: readonly number[];
+}
+
+/** A service's scores, with those of its members and its primaries. */
+function claimOf(board: Board, service: Service, nodes: readonly Node[]): Claim {
+  const [party] = partiesOf(service);
+  if (party === undefined) return { service, current: -INFINITY, scores: [] };
+
+  // That a fence device needs a member is no preference, and must not put it last.
+  const preferences = sheetFor(board, party).terms;
+  const sheet = sheetOf(board.cluster.nodes, preferences);
+  const memberBonds = partiesOf(service).flatMap((member) =>
+    influencesOn(board, member).filter(({ why }) => why.kind === "group"),
+  );
+  for (const bond of memberBonds) advise(board, sheet, preferenceTerm(board, bond, 1));
+  addPrimaries(board, sheet, party);
+
+  const running = service.rows.flatMap((row) => leadOf(row) ?? []).find(({ active }) => active.length > 0);
+  const node = running && currentNodeOf(running);
+
+  const scores = nodes.map((node) => totalOn(sheet, node));
+  return { service, current: node === undefined ? -INFINITY : totalOn(sheet, node), scores };
+}
+
+/** Adds the preferences of the party's primaries, and of theirs in turn. */
+function addPrimaries(board: Board, sheet: Sheet, party: Party): void {
+  const weights = new Map([[party, 1]]);
+  for (const [dependent, weight] of weights) {
+    for (const bond of board.bonds.byDependent.get(dependent) ?? []) {
+      if (weights.has(bond.primary) || weights.size > MAX_PRIMARIES) continue;
+      weights.set(bond.primary, (weight * bond.score) / INFINITY);
+      advise(board, sheet, primaryPreferences(board, bond, weight));
+    }
+  }
+}
+
+function compareClaims(left: Claim, right: Claim): number {
+  const index = left.scores.findIndex((score, index) => score !== right.scores[index]);
+  return (
+    right.service.definition.settings.priority - left.service.definition.settings.priority ||
+    right.current - left.current ||
+    (right.scores[index] ?? 0) - (left.scores[index] ?? 0)
+  );
+}

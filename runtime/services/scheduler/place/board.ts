@@ -1,0 +1,120 @@
+// The working state of placement: the scores so far, the decisions made, and what they have used up.
+
+import { NONE } from "../../../kernel/objects.ts";
+import { addScores } from "../../../model/values/score.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
+import { unavailability } from "./nodes.ts";
+import type { Assignment, Term, Unavailability } from "./placement.ts";
+import { leadOf, type Party } from "./rows.ts";
+import { type Standing, standingOf } from "./standing.ts";
+import { add, ban, type Sheet, sheetOf } from "./terms.ts";
+
+export interface Board {
+  readonly cluster: Cluster;
+  readonly standing: Standing;
+  readonly bonds: Bonds;
+  /** The standing terms, and those of the mandatory bonds that have been followed. */
+  readonly sheets: Map<Party, Sheet>;
+  /** In the order of the decisions. */
+  readonly assignments: Map<Instance, Assignment>;
+  /** The position of each decision. */
+  readonly turns: Map<Instance, number>;
+  /** The negative bonds that a running instance is allowed to break. */
+  readonly tolerated: Set<Bond>;
+  /** The number of instances, by `Node.index`. */
+  readonly loads: number[];
+  /** The free capacity, by `Node.index`. */
+  readonly free: readonly Map<string, number>[];
+  /** Why a node runs nothing, by `Node.index`. For a remote or guest node, it changes when its connection is placed. */
+  readonly closures: (Unavailability | undefined)[];
+  /** The bans that follow from `closures`, once they have been asked for. */
+  closureTerms?: readonly Term[] | undefined;
+}
+
+export function openBoard(cluster: Cluster): Board {
+  const { nodes, definitions } = cluster;
+  return {
+    cluster,
+    standing: standingOf(cluster),
+    bonds: bondsOf(cluster),
+    sheets: new Map(),
+    assignments: new Map(),
+    turns: new Map(),
+    tolerated: new Set(),
+    loads: nodes.map(({ name }) => definitions.options.elsewhere?.[name] ?? 0),
+    free: nodes.map(({ capacity }) => new Map(capacity)),
+    closures: nodes.map((node) => unavailability(cluster, node)),
+  };
+}
+
+export function sheetFor({ cluster, standing, sheets }: Board, party: Party): Sheet {
+  const known = sheets.get(party);
+  if (known !== undefined) return known;
+
+  const sheet = sheetOf(cluster.nodes, standing.terms.get(party) ?? []);
+  sheets.set(party, sheet);
+  return sheet;
+}
+
+/** The party's bonds at one end. The lead of a row also has those of its clone or bundle. */
+export function bondsAt(index: ReadonlyMap<Party, readonly Bond[]>, party: Party): readonly Bond[] {
+  const direct = index.get(party) ?? NONE;
+  if (!("row" in party) || party.service.pool === undefined) return direct;
+  const shared = index.get(party.service);
+  return shared === undefined || leadOf(party.row) !== party ? direct : [...direct, ...shared];
+}
+
+export function nodeOf({ assignments }: Board, instance: Instance | undefined): Node | undefined {
+  return instance === undefined ? undefined : assignments.get(instance)?.node;
+}
+
+export function turnOf({ turns }: Board, instance: Instance | undefined): number {
+  return (instance && turns.get(instance)) ?? 0;
+}
+
+export function record(board: Board, instance: Instance, assignment: Assignment): void {
+  const { node, scores, terms } = assignment;
+  board.assignments.set(instance, assignment);
+  board.turns.set(instance, board.turns.size);
+  board.sheets.set(instance, { terms: terms.slice(), totals: scores.slice() });
+
+  const free = node === undefined ? undefined : board.free[node.index];
+  if (node !== undefined && free !== undefined) {
+    board.loads[node.index] = (board.loads[node.index] ?? 0) + 1;
+    for (const [name, amount] of instance.primitive.utilization) {
+      if (free.has(name)) free.set(name, (free.get(name) ?? 0) - amount);
+    }
+  }
+
+  const { connectsTo } = instance.primitive;
+  const remote = connectsTo === undefined ? undefined : board.cluster.nodes.find(({ name }) => name === connectsTo);
+  if (remote === undefined) return;
+  board.closures[remote.index] = unavailability(board.cluster, remote, node !== undefined);
+  board.closureTerms = undefined;
+}
+
+export function closureOf({ closures }: Board, node: Node): Unavailability | undefined {
+  return closures[node.index];
+}
+
+/** One ban for each state in which some node is unavailable. */
+export function closureTerms(board: Board): readonly Term[] {
+  const { cluster, closures } = board;
+  board.closureTerms ??= [...new Set(closures)].flatMap((state) =>
+    state === undefined
+      ? []
+      : ban(cluster.nodes, { kind: "unavailable", state }, (node) => closureOf(board, node) === state),
+  );
+  return board.closureTerms;
+}
+
+/** Whether an available node keeps at least the lowest score if the term is added. */
+export function leavesNode({ closures }: Board, { totals }: Sheet, { scores }: Term, lowest = 0): boolean {
+  return totals.some((total, index) => closures[index] === undefined && addScores(total, scores[index] ?? 0) >= lowest);
+}
+
+export function advise(board: Board, sheet: Sheet, term: Term): void {
+  if (leavesNode(board, sheet, term)) add(sheet, term);
+}

@@ -1,0 +1,161 @@
+// Bonds: the colocations of constraints, groups, guests and bundles, in one form and indexed by both ends.
+
+import { append, flat, flatMap } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { groupOf, isWithinGroup, splitRows } from "../compile/accidents.ts";
+import type { Cluster, Colocation, Subject } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Instance, Row, Service } from "../observe/state.ts";
+import { compareText } from "./lists.ts";
+import type { Attachment } from "./placement.ts";
+import { leadOf, type Party, serviceOf } from "./rows.ts";
+import { isMandatory } from "./terms.ts";
+
+export interface Bond {
+  readonly dependent: Party;
+  /** It looks ahead at the dependent. In a group, that is the last member, which the others look ahead at. */
+  readonly primary: Party;
+  /** The instances whose nodes count, by row. */
+  readonly primaryRows: readonly (readonly Instance[])[];
+  readonly dependentRole?: Role | undefined;
+  readonly primaryRole?: Role | undefined;
+  readonly score: number;
+  readonly attribute: string;
+  readonly influence: boolean;
+  /** The dependent has it on behalf of another member of its group, so a look-ahead goes no further. */
+  readonly adopted: boolean;
+  readonly why: Attachment;
+}
+
+/** Each list has the most important bond first. */
+export interface Bonds {
+  readonly byDependent: ReadonlyMap<Party, readonly Bond[]>;
+  readonly byPrimary: ReadonlyMap<Party, readonly Bond[]>;
+}
+
+/** A connection can reach its guest from any member, but prefers the guest's host. */
+const CONNECTION_AFFINITY = 10_000;
+
+const KIND_RANKS = { primitive: 0, group: 1, clone: 2, bundle: 3 };
+
+export function bondsOf(cluster: Cluster): Bonds {
+  const splits = splitRows(cluster.colocations);
+  const bonds = [
+    ...flatMap(cluster.services, (service) => flatMap(service.rows, (row) => rowBonds(service, row, splits.has(row)))),
+    ...hostBonds(cluster),
+    ...flatMap(cluster.colocations, (colocation) => constraintBonds(colocation, splits)),
+  ];
+
+  const byDependent = new Map<Party, Bond[]>();
+  const byPrimary = new Map<Party, Bond[]>();
+  for (const bond of bonds) {
+    append(byDependent, bond.dependent, bond);
+    append(byPrimary, bond.primary, bond);
+  }
+
+  for (const list of byDependent.values()) list.sort((left, right) => compareEnds(left, right, "primary"));
+  for (const list of byPrimary.values()) list.sort((left, right) => compareEnds(left, right, "dependent"));
+  return { byDependent, byPrimary };
+}
+
+/** Higher priority first, then the more complex resource, then by id. */
+function compareEnds(leftBond: Bond, rightBond: Bond, end: "primary" | "dependent"): number {
+  const left = describeEnd(leftBond, end);
+  const right = describeEnd(rightBond, end);
+  return right.priority - left.priority || right.rank - left.rank || compareText(left.id, right.id);
+}
+
+function describeEnd(bond: Bond, end: "primary" | "dependent"): { priority: number; rank: number; id: string } {
+  const party = bond[end];
+  const isWhole = bond.why.kind === "colocation" && bond.why.colocation[end].whole;
+  const { definition, pool } = serviceOf(party);
+  const named = "row" in party && !isWhole ? party.primitive : definition;
+  const promotableBonus = named.kind === "clone" && pool?.promotable === true ? 0.5 : 0;
+  return { priority: named.settings.priority, rank: KIND_RANKS[named.kind] + promotableBonus, id: named.id };
+}
+
+function implicitBond(kind: "group" | "host", dependent: Instance, primary: Instance, score = INFINITY): Bond {
+  // A replica's connection draws its container to the members, but not off a remote node on which it runs.
+  const staysRemote = !isMandatory(score) && primary.active.some(({ node }) => node.kind !== "member");
+  const influence = kind === "host" ? !staysRemote : dependent.primitive.settings.critical;
+  const why = { kind, primary };
+  return { dependent, primary, primaryRows: [[primary]], score, attribute: "#uname", influence, adopted: false, why };
+}
+
+function rowBonds(service: Service, row: Row, isSplit: boolean): Bond[] {
+  const { instances } = row;
+  if (groupOf(service)?.colocated === true) {
+    return instances.flatMap((member, index) => {
+      const previous = instances[index - 1];
+      return previous === undefined || (isSplit && member.active.length > 0)
+        ? []
+        : [implicitBond("group", member, previous)];
+    });
+  }
+
+  const container = leadOf(row);
+  const address = instances.find(({ primitive }) => primitive.implicit === "address");
+  return container === undefined || address === undefined ? [] : [implicitBond("host", address, container)];
+}
+
+/** Binds each resource to the machine or container that hosts it. */
+function hostBonds({ instances, links }: Cluster): Bond[] {
+  const hosted = instances.filter(({ primitive }) => primitive.hostedBy !== undefined);
+  if (hosted.length === 0) return [];
+
+  const byId = new Map(instances.map((instance) => [instance.id, instance]));
+  const machines = new Set([...links.values()].map(({ host }) => host));
+  return hosted.flatMap((instance) => {
+    const host = byId.get(instance.primitive.hostedBy ?? "");
+    const inBundle = instance.service.definition.kind === "bundle";
+    if (host === undefined || (inBundle && instance.primitive.implicit !== "connection")) return [];
+    // What a guest's machine hosts runs on the guest node, not beside the machine.
+    if (machines.has(host) && instance.primitive.connectsTo === undefined) return [];
+    return [implicitBond("host", instance, host, inBundle ? CONNECTION_AFFINITY : INFINITY)];
+  });
+}
+
+function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond[] {
+  const { dependentRole, primaryRole, score, attribute, influence } = colocation;
+  const { service, rows } = colocation.primary;
+  const primary = service.pool === undefined ? rows[0]?.at(-1) : service;
+  // The members of a group run together anyway, and a bond among them would only make a cycle.
+  const isLeftApart = ({ row, active }: Instance) => splits.has(row) && active.length > 0;
+  const isRedundant =
+    isWithinGroup(colocation) && (score > -INFINITY || colocation.dependent.rows.flat().some(isLeftApart));
+  if (primary === undefined || score === 0 || isRedundant) return [];
+
+  const why: Attachment = { kind: "colocation", colocation };
+  const bondOf = (dependent: Party, adopted: boolean): Bond => ({
+    dependent,
+    adopted,
+    primary,
+    primaryRows: rows,
+    dependentRole,
+    primaryRole,
+    score,
+    attribute,
+    influence,
+    why,
+  });
+
+  const dependents = dependentsIn(colocation.dependent);
+  const adopters = isWithinGroup(colocation)
+    ? []
+    : flatMap(dependents, (dependent) => adoptersFor(dependent, isMandatory(score)));
+  return [...dependents.map((party) => bondOf(party, false)), ...adopters.map((party) => bondOf(party, true))];
+}
+
+function dependentsIn({ service, whole, rows }: Subject): readonly Party[] {
+  if (whole && service.pool !== undefined) return [service];
+  return groupOf(service)?.colocated === false ? flat(rows) : flatMap(rows, (row) => row.slice(0, 1));
+}
+
+/** A group's first member chooses the node for all. A frozen member ignores the bond, so the next must have it too. */
+function adoptersFor(dependent: Party, mandatory: boolean): readonly Party[] {
+  if (!("row" in dependent) || groupOf(dependent.service)?.colocated !== true) return [];
+
+  const members = dependent.row.instances;
+  const chooses = (index: number) => index === 0 || (mandatory && members[index - 1]?.frozen !== undefined);
+  return members.filter((member, index) => member !== dependent && chooses(index));
+}

@@ -1,0 +1,72 @@
+// Utilization: which nodes have room for an instance, and which has the most.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { type Board, bondsAt } from "./board.ts";
+import { namesRole } from "./bond-roles.ts";
+import { currentNodeOf, leadOf, type Party } from "./rows.ts";
+import { add, ban, type Sheet, totalOn } from "./terms.ts";
+
+/** Positive if `left` has more free capacity than `right` in more attributes than it has less. */
+export function compareCapacity({ free }: Board, left: Node, right: Node): number {
+  const leftFree = free[left.index];
+  const rightFree = free[right.index];
+  let lead = 0;
+  for (const [name, amount] of leftFree ?? []) lead += Math.sign(amount - (rightFree?.get(name) ?? 0));
+  for (const [name, amount] of rightFree ?? []) if (leftFree?.has(name) !== true) lead -= Math.sign(amount);
+  return lead;
+}
+
+/**
+ * Bans the nodes that lack room for the instance and for all that must run with it. If none has that much room,
+ * only the instance counts, and the result is the roomiest node, where most of the others will fit.
+ */
+export function requireCapacity(board: Board, sheet: Sheet, instance: Instance): Node | undefined {
+  const { nodes } = board.cluster;
+  const candidates = nodes.filter((node) => totalOn(sheet, node) >= 0);
+  const companions = candidates.length > 1 ? companionsOf(board, instance) : [instance];
+  const demand = demandOf(companions);
+  const fitsTogether = candidates.some((node) => hasRoom(board, node, demand));
+
+  const instances = fitsTogether ? companions : [instance];
+  const needed = fitsTogether ? demand : instance.primitive.utilization;
+  const isFull = (node: Node) => totalOn(sheet, node) >= 0 && !hasRoom(board, node, needed);
+  add(sheet, ban(nodes, { kind: "capacity", instances }, isFull));
+
+  if (fitsTogether || candidates.length === 0) return undefined;
+  const current = currentNodeOf(instance);
+  return candidates.reduce((best, node) =>
+    (compareCapacity(board, node, best) || Number(node === current)) > 0 ? node : best,
+  );
+}
+
+function hasRoom({ free }: Board, node: Node, demand: ReadonlyMap<string, number>): boolean {
+  for (const [name, amount] of demand) if (amount > (free[node.index]?.get(name) ?? 0)) return false;
+  return true;
+}
+
+function demandOf(instances: readonly Instance[]): Map<string, number> {
+  const demand = new Map<string, number>();
+  for (const { primitive } of instances) {
+    for (const [name, amount] of primitive.utilization) demand.set(name, (demand.get(name) ?? 0) + amount);
+  }
+  return demand;
+}
+
+/** The instance, and the undecided ones that mandatory bonds tie to it. A bundle counts as one container, a clone not. */
+function companionsOf(board: Board, instance: Instance): Instance[] {
+  const companions = new Set([instance]);
+  const replicas = new Set<Instance>();
+  const join = (party: Party) => {
+    const [row] = "row" in party || party === instance.service || party.definition.kind !== "bundle" ? [] : party.rows;
+    const member = "row" in party ? party : row && leadOf(row);
+    if (member !== undefined && !board.assignments.has(member)) ("row" in party ? companions : replicas).add(member);
+  };
+
+  for (const member of companions) {
+    for (const bond of bondsAt(board.bonds.byDependent, member)) if (bond.score >= INFINITY) join(bond.primary);
+    for (const bond of bondsAt(board.bonds.byPrimary, member))
+      if (bond.score >= INFINITY && !namesRole(bond)) join(bond.dependent);
+  }
+  return [...companions, ...replicas];
+}

@@ -1,0 +1,132 @@
+// The choice of one instance's node: its complete scores, and the rules that break ties.
+
+import type { Instance, Node } from "../observe/state.ts";
+import { type Board, closureTerms } from "./board.ts";
+import { compareCapacity, requireCapacity } from "./capacity.ts";
+import { compareText } from "./lists.ts";
+import type { Assignment, Source, TieRule } from "./placement.ts";
+
+import { isContent } from "./rows.ts";
+import { add, ban, type Sheet, totalOn } from "./terms.ts";
+
+/** Completes the sheet and proposes an assignment. `preferred` wins every tie. */
+export function choose(board: Board, instance: Instance, sheet: Sheet, preferred?: Node): Assignment {
+  const { nodes, definitions } = board.cluster;
+  const { terms, totals: scores } = sheet;
+
+  const stop = reasonToStop(board, instance);
+  if (stop !== undefined) add(sheet, ban(nodes, stop));
+
+  if (instance.frozen !== undefined) {
+    const [fact] = instance.active;
+    return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
+  }
+
+  if (!isContent(instance)) for (const term of closureTerms(board)) add(sheet, term);
+  // A container has claimed the capacity that its content needs.
+  const needsCapacity = definitions.properties.placement !== "default" && !isContent(instance);
+  const roomiest = needsCapacity ? requireCapacity(board, sheet, instance) : undefined;
+
+  const best = bestNodes(nodes, sheet);
+  const [first] = best;
+  if (first === undefined) return { role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };
+
+  const role =
+    instance.service.pool?.promotable && instance.primitive.implicit === undefined ? "Unpromoted" : "Started";
+  if (best.length === 1) return { node: first, role, terms, scores, why: { kind: "best-score" } };
+
+  const rules = tieRules(board, instance, totalOn(sheet, first), preferred, roomiest);
+  const winner = breakTie(nodes, best, rules);
+  const isBalanced = definitions.properties.placement === "balanced";
+  const { node, why } = (isBalanced ? restInCircle(instance, best, rules, winner.node) : undefined) ?? winner;
+  return { node, role, terms, scores, why };
+}
+
+function reasonToStop({ cluster }: Board, instance: Instance): Source | undefined {
+  if (instance.removed) return { kind: "removed", instance };
+  if (instance.multiplyActive && instance.primitive.settings.multipleActive === "stop_only") {
+    return { kind: "multiple-active", instance };
+  }
+  if (instance.primitive.settings.roleLimit === "Stopped") return { kind: "target-role", instance };
+  const { connectsTo } = instance.primitive;
+  if (connectsTo !== undefined && cluster.nodes.some(({ name, leaving }) => name === connectsTo && leaving)) {
+    return { kind: "unavailable", state: "leaving" };
+  }
+  return cluster.definitions.properties.stopAll ? { kind: "stop-all" } : undefined;
+}
+
+function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {
+  const best = sheet.totals.reduce((highest, total) => Math.max(highest, total), 0);
+  return nodes.filter((node) => totalOn(sheet, node) === best);
+}
+
+/** A comparison is positive if the left node is better. */
+type TieRules = readonly (readonly [TieRule, (left: Node, right: Node) => number])[];
+
+function tieRules(board: Board, instance: Instance, score: number, preferred?: Node, roomiest?: Node): TieRules {
+  const strategy = board.cluster.definitions.properties.placement;
+  const current = restingNodeOf(instance);
+  const favour = (node: Node | undefined) => (left: Node, right: Node) =>
+    Number(left === node) - Number(right === node);
+  const loadOf = (node: Node) => board.loads[node.index] ?? 0;
+  // Where nothing speaks for any node, and among the instances of a unique clone, balance matters more than rest.
+  const rests = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
+
+  return [
+    preferred === undefined ? ["capacity", favour(roomiest)] : ["current", favour(preferred)],
+    ["current", favour(rests ? current : undefined)],
+    ["capacity", (left, right) => (strategy === "balanced" ? compareCapacity(board, left, right) : 0)],
+    ["load", (left, right) => (strategy === "minimal" ? 0 : loadOf(right) - loadOf(left))],
+    ["current", favour(strategy === "minimal" ? undefined : current)],
+    ["name", (left, right) => compareText(right.name.toLowerCase(), left.name.toLowerCase())],
+  ];
+}
+
+/** Comparisons of capacity are not transitive, so the order of the matches counts: all nodes play a knockout by name. */
+function breakTie(nodes: readonly Node[], tied: readonly Node[], rules: TieRules): Pick<Assignment, "node" | "why"> {
+  const contenders = new Map(tied.map((node) => [node.index, node]));
+  let why: Source = { kind: "best-score" };
+
+  const winnerOf = (from: number, to: number): Node | undefined => {
+    if (to - from === 1) return contenders.get(from);
+    const middle = from + Math.floor((to - from) / 2);
+    const left = winnerOf(from, middle);
+    const right = winnerOf(middle, to);
+    if (left === undefined || right === undefined) return left ?? right;
+
+    const [rule = "name", compare] = rules.find(([, compare]) => compare(left, right) !== 0) ?? [];
+    const leftWins = (compare?.(left, right) ?? 1) > 0;
+    why = { kind: "tie", rule, rival: leftWins ? right : left };
+    return leftWins ? left : right;
+  };
+
+  const node = winnerOf(0, nodes.length);
+  return { node, why };
+}
+
+/** If the nodes beat each other in a circle that includes the current one, none is the best, and the instance stays. */
+function restInCircle(
+  instance: Instance,
+  tied: readonly Node[],
+  rules: TieRules,
+  winner: Node | undefined,
+): Pick<Assignment, "node" | "why"> | undefined {
+  const current = restingNodeOf(instance);
+  if (current === undefined || winner === undefined || winner === current || !tied.includes(current)) return undefined;
+
+  const beats = (left: Node, right: Node) => (rules.map(([, compare]) => compare(left, right)).find(Boolean) ?? 0) > 0;
+  const beaten = new Set([current]);
+  for (const node of beaten) for (const other of tied) if (!beaten.has(other) && beats(node, other)) beaten.add(other);
+  return beaten.has(winner) ? { node: current, why: { kind: "tie", rule: "current", rival: winner } } : undefined;
+}
+
+/** Of several nodes on which it is active: the target of its migration, or else the first in the history. */
+function restingNodeOf(instance: Instance): Node | undefined {
+  const { active, facts } = instance;
+  if (active.length < 2 || isMigrating(instance)) return active[0]?.node;
+  return facts.find(({ role }) => role !== "Stopped")?.node;
+}
+
+function isMigrating({ migrations }: Instance): boolean {
+  return migrations.some(({ kind }) => kind === "half-done");
+}

@@ -1,0 +1,106 @@
+// Colocation from the dependent's side: the terms by which it follows a primary that has been placed.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { advise, type Board, nodeOf, turnOf } from "./board.ts";
+import { concernsNodes, isVoid, namesRole } from "./bond-roles.ts";
+import type { Bond } from "./bonds.ts";
+import { ranked } from "./lists.ts";
+import { siteOf } from "./nodes.ts";
+import type { Term } from "./placement.ts";
+import { coreOf, currentNodeOf, leadOf } from "./rows.ts";
+import { add, isMandatory, type Sheet, termOf } from "./terms.ts";
+
+/** The nodes of the primary's instances in the bond's role; undefined if the bond is void, or the primary undecided. */
+export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
+  if (isVoid(bond)) return undefined;
+
+  const nodes: Node[] = [];
+  for (const instances of bond.primaryRows.toSorted(
+    (left, right) => turnOf(board, left[0]) - turnOf(board, right[0]),
+  )) {
+    const first = instances[0];
+    if (first === undefined) continue;
+
+    const inBundle = first.service.definition.kind === "bundle" && instances.length > 1;
+    const lead = inBundle ? leadOf(first.row) : first;
+    if (lead === undefined || !board.assignments.has(lead)) return undefined;
+
+    const node = nodeOf(board, lead);
+    if (node === undefined || isLost(lead, bond)) continue;
+    if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
+    if (!inBundle && bond.score >= INFINITY && instances.some((member) => isElsewhere(board, member, node, bond)))
+      continue;
+    nodes.push(node);
+  }
+  return nodes;
+}
+
+function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {
+  const { attribute } = bond;
+  const other = nodeOf(board, member);
+  if (other === undefined) return board.assignments.has(member);
+  return isLost(member, bond) || siteOf(other, attribute) !== siteOf(node, attribute);
+}
+
+/**
+ * A copy or a group's first member that a failure has blocked keeps only clones with it, and what follows the
+ * unpromoted role. It still repels, since it may be running.
+ */
+function isLost(instance: Instance, { dependent, score, primaryRole }: Bond): boolean {
+  const { active, service, row } = instance;
+  const leadsGroup = service.definition.kind === "group" && row.instances[0] === instance;
+  if (score < 0 || primaryRole === "Unpromoted" || (service.pool === undefined && !leadsGroup)) return false;
+  return "row" in dependent && active.some(({ failed }) => failed?.recovery === "block");
+}
+
+function hasRole(board: Board, instance: Instance, bond: Bond): boolean {
+  return !namesRole(bond) || board.assignments.get(instance)?.role === bond.primaryRole;
+}
+
+/** One score for the nodes beside the primaries, and another for those apart from them. */
+export function bondTerm(
+  board: Board,
+  bond: Bond,
+  primaries: readonly Node[],
+  [beside, apart]: readonly [number, number],
+): Term {
+  const { attribute, why } = bond;
+  const sites = new Set(primaries.map((node) => siteOf(node, attribute)));
+
+  return termOf(board.cluster.nodes, why, (node) => (sites.has(siteOf(node, attribute)) ? beside : apart));
+}
+
+/** A primary on the `excepted` node does not count. */
+export function follow(board: Board, sheet: Sheet, bond: Bond, excepted?: Node): void {
+  const primaries = concernsNodes(bond) ? primaryNodes(board, bond)?.filter((node) => node !== excepted) : undefined;
+  if (primaries === undefined) return;
+
+  if (isMandatory(bond.score)) {
+    add(sheet, bondTerm(board, bond, primaries, bond.score > 0 ? [0, -INFINITY] : [-INFINITY, 0]));
+    if (bond.score > 0 && namesRole(bond)) add(sheet, inheritedTerm(board, bond));
+    return;
+  }
+
+  // Each row of the primary advises separately. One that is stopped counts against every node.
+  // Advice that would leave no node is dropped, so a repelled instance hears last of the node that it is on.
+  const current = bond.score < 0 && "row" in bond.dependent ? currentNodeOf(bond.dependent) : undefined;
+  const advisers = ranked(primaries, (node) => [Number(node !== current)]);
+  for (const node of advisers) advise(board, sheet, bondTerm(board, bond, [node], [bond.score, 0]));
+  if (bond.score < 0 || namesRole(bond)) return;
+
+  const configured = bond.primaryRows.filter(([first]) => first?.removed === false).length;
+  const penalty = termOf(board.cluster.nodes, bond.why, () => -bond.score);
+  for (let row = primaries.length; row < configured; row += 1) advise(board, sheet, penalty);
+}
+
+/** Among several instances in the role, the dependent prefers the one that is most firmly placed. */
+function inheritedTerm(board: Board, { primaryRows, primaryRole, why }: Bond): Term {
+  const scores = board.cluster.nodes.map(() => 0);
+  for (const [lead] of primaryRows) {
+    const assignment = lead && board.assignments.get(lead);
+    if (assignment?.node === undefined || assignment.role !== primaryRole) continue;
+    scores[assignment.node.index] = Math.max(0, assignment.scores[assignment.node.index] ?? 0);
+  }
+  return { scores, why };
+}

@@ -1,0 +1,161 @@
+// The look-ahead: a primary adds the preferences of its dependents, so that they can follow it.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Instance } from "../observe/state.ts";
+import { type Board, bondsAt, closureOf, leavesNode, sheetFor } from "./board.ts";
+import type { Bond } from "./bonds.ts";
+import { siteOf } from "./nodes.ts";
+import type { Term } from "./placement.ts";
+import { leadOf, type Party } from "./rows.ts";
+import { add, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
+
+/** Paths through a dense net of bonds multiply, so a look-ahead counts a dependent at most this often. */
+const MAX_VISITS = 8;
+
+/** It crosses at most this many advisory or negative bonds, which keeps placement linear in their number. */
+const MAX_LOOSE_BONDS = 64;
+
+/** The bonds whose dependents have a say. Without influence, they have one only in where a stopped primary starts. */
+export function influencesOn(board: Board, primary: Party): readonly Bond[] {
+  const bonds = bondsAt(board.bonds.byPrimary, primary);
+  if (bonds.every(({ influence }) => influence)) return bonds;
+
+  const isStopped = ({ active }: Instance) => active.length === 0;
+  return bonds.filter(
+    (bond) =>
+      bond.influence || ("row" in primary ? isStopped(primary) : bond.primaryRows.every((row) => row.every(isStopped))),
+  );
+}
+
+/** As in Pacemaker, a bundle's containers look ahead at its first dependent only. */
+export function isUnheard({ bonds }: Board, bond: Bond): boolean {
+  const { primary, why } = bond;
+  if ("row" in primary || primary.definition.kind !== "bundle") return false;
+  return bonds.byPrimary.get(primary)?.[0]?.why !== why;
+}
+
+/** Looks ahead at the instance's mandatory dependents, or at its advisory ones. */
+export function consult(board: Board, sheet: Sheet, instance: Instance, kind: "mandatory" | "advisory"): void {
+  const leadsRow = instance.service.pool !== undefined && leadOf(instance.row) === instance;
+  for (const bond of influencesOn(board, instance)) {
+    if (isMandatory(bond.score) !== (kind === "mandatory") || isUnheard(board, bond)) continue;
+    // Dependents cannot change a choice of one node, and skipping them keeps long chains linear.
+    if (leadsRow || hasChoice(sheet) || board.cluster.definitions.options.withScores === true)
+      lookAhead(board, sheet, bond);
+  }
+}
+
+function hasChoice({ totals }: Sheet): boolean {
+  const left = totals.filter((total) => total > -INFINITY);
+  return left.length > 1 || left.some((total) => total < 0);
+}
+
+interface Visit {
+  readonly bond: Bond;
+  /** The product of the scores of the bonds on the way, each as a fraction of INFINITY. */
+  readonly weight: number;
+  readonly depth: number;
+  /** The nearest constraint on the way lets its primary make way for a rival. */
+  readonly makesWay: boolean;
+}
+
+/** Adds the preferences of the bond's dependent, and of those that follow it in turn, unless they leave no node. */
+function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
+  const path: Party[] = [];
+  const visits = new Map<Party, number>();
+  let looseBonds = 0;
+  const pending: Visit[] = [{ bond: first, weight: first.score / INFINITY, depth: 0, makesWay: yields(first) }];
+
+  for (let visit = pending.pop(); visit !== undefined; visit = pending.pop()) {
+    const { bond, weight, depth, makesWay } = visit;
+    const { dependent } = bond;
+    path.length = depth;
+    const count = visits.get(dependent) ?? 0;
+    if (count >= MAX_VISITS || (count > 0 && path.includes(dependent))) continue;
+
+    visits.set(dependent, count + 1);
+    path.push(dependent);
+    const standsForGroup =
+      bond.adopted || (bond.why.kind === "colocation" && bond.why.colocation.dependent.definition.kind === "group");
+    const term = preferenceTerm(board, bond, weight, makesWay && !standsForGroup);
+    if (!leavesNode(board, sheet, term, lowest)) continue;
+    add(sheet, term);
+    if (bond.adopted) continue;
+
+    for (const next of influencesOn(board, dependent).toReversed()) {
+      if (next.score < INFINITY) looseBonds += 1;
+      if (next.score < INFINITY && looseBonds > MAX_LOOSE_BONDS) continue;
+
+      pending.push({
+        bond: next,
+        weight: (weight * next.score) / INFINITY,
+        depth: depth + 1,
+        makesWay: next.why.kind === "colocation" ? yields(next) : makesWay,
+      });
+    }
+  }
+}
+
+/** The dependent's scores, scaled by a weight. */
+export function preferenceTerm(board: Board, bond: Bond, weight: number, makesWay = false): Term {
+  const { dependent, attribute, why } = bond;
+  const sheet = sheetFor(board, dependent);
+  // That a rival cannot run on a node is a reason to go there only if the rival has a single node left.
+  const heedsAversion = weight >= 0 || (makesWay && sheet.totals.filter((total) => total >= 0).length === 1);
+
+  const scores = bestBySite(board, sheet, attribute);
+  for (let index = 0; index < scores.length; index += 1) {
+    const preference = scores[index] ?? 0;
+    scores[index] = preference > 0 || (preference < 0 && heedsAversion) ? weighted(preference, weight) : 0;
+  }
+  return { scores, why: { kind: "dependent", dependent, attachment: why } };
+}
+
+/** A preference too faint to count still breaks a tie, in the direction of the bond. */
+function weighted(preference: number, weight: number): number {
+  if (weight === 1) return preference;
+  const product = weight * preference;
+  return Math.sign(product) * Math.round(Math.abs(product)) || Math.sign(weight);
+}
+
+/** The look-ahead reversed: the primary's scores, as far as the bond passes them on. */
+export function primaryPreferences(board: Board, bond: Bond, weight = 1): Term {
+  return preferenceTerm(board, { ...bond, dependent: bond.primary }, (weight * bond.score) / INFINITY);
+}
+
+/** A primary makes way only if the bond is stronger than its stickiness. */
+function yields({ why, score }: Bond): boolean {
+  return why.kind === "colocation" && why.colocation.primary.definition.settings.stickiness < Math.abs(score);
+}
+
+/** A look-ahead that only ranks: where it would exclude a node, it leaves a score of 1 at most. */
+export function rankAhead(board: Board, sheet: Sheet, bond: Bond): void {
+  const trial = copyOf(sheet);
+  lookAhead(board, trial, bond, 1 - INFINITY);
+
+  const totals = trial.totals.map((after, index) => (after < 0 ? Math.min(sheet.totals[index] ?? 0, 1) : after));
+  const scores = totals.map((total, index) => total - (sheet.totals[index] ?? 0));
+  if (scores.every((score) => score === 0)) return;
+
+  // The totals are replaced, since no finite term could lower INFINITY.
+  sheet.terms.push({ scores, why: { kind: "dependent", dependent: bond.dependent, attachment: bond.why } });
+  sheet.totals.splice(0, totals.length, ...totals);
+}
+
+/** For each node, the best score among the available nodes that share its value of the attribute. */
+function bestBySite(board: Board, sheet: Sheet, attribute: string): number[] {
+  const { nodes } = board.cluster;
+  if (attribute === "#uname") {
+    const scores = sheet.totals.slice();
+    for (let index = 0; index < scores.length; index += 1)
+      if (board.closures[index] !== undefined) scores[index] = -INFINITY;
+    return scores;
+  }
+
+  const best = new Map<string | undefined, number>();
+  for (const node of nodes.filter((node) => closureOf(board, node) === undefined)) {
+    const site = siteOf(node, attribute);
+    best.set(site, Math.max(best.get(site) ?? -INFINITY, totalOn(sheet, node)));
+  }
+  return nodes.map((node) => best.get(siteOf(node, attribute)) ?? -INFINITY);
+}

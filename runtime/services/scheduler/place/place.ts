@@ -1,0 +1,108 @@
+// Placement: gives each instance a node and a role, greedily and in dependency order.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { isHalted } from "../observe/queries.ts";
+import type { Instance, Service } from "../observe/state.ts";
+import { placementProblems, toleratedNode } from "./accidents.ts";
+import { agendaOf, servicesByPrecedence } from "./agenda.ts";
+import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
+import type { Bond } from "./bonds.ts";
+import { choose } from "./choice.ts";
+import { follow, primaryNodes } from "./colocation.ts";
+import { consult } from "./look-ahead.ts";
+import type { Assignment, Placement, Term } from "./placement.ts";
+import { placePool } from "./pools.ts";
+import { promote } from "./promotion.ts";
+import { currentNodeOf, isPromoted, leadOf, type Party, serviceOf } from "./rows.ts";
+import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
+
+const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
+
+export function place(cluster: Cluster): Placement {
+  const { board, precedence } = placeAll(cluster);
+
+  const assignments = cluster.instances.map((instance) => {
+    const assignment = board.assignments.get(instance) ?? NOWHERE;
+    if (isHalted(cluster)) return unchanged(instance, assignment);
+    return cluster.quorate ? assignment : withoutQuorum(cluster, instance, assignment);
+  });
+  return { assignments, sequence: [...board.assignments.keys()], precedence, problems: placementProblems(board) };
+}
+
+/** In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round. */
+function placeAll(cluster: Cluster): { readonly board: Board; readonly precedence: readonly Service[] } {
+  const banned = new Map<Party, Term>();
+  for (;;) {
+    const board = openBoard(cluster);
+    for (const [party, term] of banned) add(sheetFor(board, party), term);
+
+    const precedence = servicesByPrecedence(board);
+    const open: Bond[] = [];
+    for (const task of agendaOf(board, precedence)) {
+      if (task.kind === "decide") decide(board, task.party);
+      else if (task.kind === "consult") consult(board, sheetFor(board, task.instance), task.instance, "mandatory");
+      else if (primaryNodes(board, task.bond) === undefined) open.push(task.bond);
+      else bind(board, task.bond);
+    }
+
+    const broken = open.filter((bond) => !banned.has(bond.dependent) && startsAlone(board, bond));
+    if (broken.length === 0) return { board, precedence };
+    for (const { dependent, why } of broken) banned.set(dependent, ban(cluster.nodes, why));
+  }
+}
+
+function startsAlone(board: Board, bond: Bond): boolean {
+  const { dependent, score } = bond;
+  if (score < INFINITY || !("row" in dependent)) return false;
+
+  const node = nodeOf(board, dependent);
+  if (node === undefined || node === currentNodeOf(dependent)) return false;
+  const trial = sheetOf(board.cluster.nodes, []);
+  follow(board, trial, bond);
+  return totalOn(trial, node) < 0;
+}
+
+function bind(board: Board, bond: Bond): void {
+  const { dependent } = bond;
+  // The rows of a clone weigh their advisory bonds later, when the limits of the nodes are known.
+  if (!isMandatory(bond.score) && serviceOf(dependent).pool !== undefined) return;
+
+  const followers = "row" in dependent ? [dependent] : dependent.rows.flatMap((row) => leadOf(row) ?? []);
+  for (const follower of followers) {
+    const tolerated = toleratedNode(board, follower, bond);
+    if (tolerated !== undefined) board.tolerated.add(bond);
+    follow(board, sheetFor(board, follower), bond, tolerated);
+  }
+}
+
+function decide(board: Board, party: Party): void {
+  if ("row" in party) {
+    const sheet = sheetFor(board, party);
+    consult(board, sheet, party, "advisory");
+    record(board, party, choose(board, party, sheet));
+  } else if (party.pool !== undefined) {
+    placePool(board, party, party.pool.size, party.pool.perNode);
+    if (party.pool.promotable) promote(board, party, party.pool);
+  }
+}
+
+function unchanged(instance: Instance, { terms, scores }: Assignment): Assignment {
+  const [fact] = instance.active;
+  return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
+}
+
+/** Applies no-quorum-policy to a running instance. A stopped one keeps its node, and its start is blocked. */
+function withoutQuorum({ definitions }: Cluster, instance: Instance, assignment: Assignment): Assignment {
+  const policy = definitions.properties.noQuorumPolicy;
+  const { node, promotion } = assignment;
+  const isExempt = policy === "ignore" || instance.frozen !== undefined;
+  if (isExempt || node === undefined || instance.active.length === 0) return assignment;
+
+  const why = { kind: "no-quorum" } as const;
+  const unpromoted: Assignment = { ...assignment, role: "Unpromoted", promotion: promotion && { ...promotion, why } };
+  if (policy === "freeze") return assignment.role === "Promoted" && !isPromoted(instance) ? unpromoted : assignment;
+  if (policy === "demote" && promotion !== undefined) return unpromoted;
+  if (instance.primitive.settings.requires === "nothing") return assignment;
+  return { ...assignment, node: undefined, role: "Stopped", why, forgone: { node, role: assignment.role } };
+}

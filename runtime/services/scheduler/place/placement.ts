@@ -1,0 +1,97 @@
+// The result of placement: each instance's node and role, with the terms that decided them.
+
+import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import type { Problem } from "../result.ts";
+
+/** Why a node runs nothing. `host-stopped`: a guest node whose host or connection has no node. */
+export type Unavailability = "offline" | "pending" | "unclean" | "leaving" | "standby" | "maintenance" | "host-stopped";
+
+/** What makes one instance follow another. */
+export type Attachment =
+  | { readonly kind: "colocation"; readonly colocation: Colocation }
+  /** `primary` is the previous member of its group, or the machine or container that it belongs to. */
+  | { readonly kind: "group" | "host"; readonly primary: Instance };
+
+/** The premise of a term or a decision. It refers to the data, and explain/ words it. */
+export type Source =
+  | Attachment
+  | { readonly kind: "location"; readonly location: Location }
+  /** The preferences of a resource that follows this one, directly or through others; `attachment` is the last link. */
+  | { readonly kind: "dependent"; readonly dependent: Instance | Service; readonly attachment: Attachment }
+  | { readonly kind: "stickiness" | "target-role" | "removed" | "frozen"; readonly instance: Instance }
+  /** It is active on several nodes, and multiple-active is stop_only. */
+  | { readonly kind: "multiple-active"; readonly instance: Instance }
+  /** The fail count has reached migration-threshold; the failure excludes the node; its recovery is to stay stopped. */
+  | { readonly kind: "failures" | "excluding-failure" | "recovery"; readonly instance: Instance; readonly fact: Fact }
+  | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
+  | { readonly kind: "ticket"; readonly dependency: TicketDependency }
+  | { readonly kind: "unavailable"; readonly state: Unavailability }
+  /** No location names the node, in an opt-in cluster or with resource-discovery=exclusive. */
+  | { readonly kind: "opt-in" | "exclusive-discovery" }
+  | { readonly kind: "health" | "base-score" | "stop-all" | "no-quorum" }
+  /** Fence devices, connections and guests' machines need a member, and a bundle's nodes run only their content. */
+  | { readonly kind: "members-only" | "bundle-node" }
+  /** The clone or bundle as a whole has a negative score here, by terms that its instances share. */
+  | { readonly kind: "negative-for-all"; readonly service: Service }
+  /** An interleaved clone's first colocation chose a node that a later one excludes. */
+  | { readonly kind: "mispaired"; readonly service: Service }
+  /** A colocation among its members has split the group, and they stay where they are. */
+  | { readonly kind: "split-group" }
+  /** The node lacks free capacity for these instances, which must run together. */
+  | { readonly kind: "capacity"; readonly instances: readonly Instance[] }
+  /** The node has its share of instances: clone-node-max, replicas-per-host or promoted-node-max. */
+  | { readonly kind: "per-node-limit" | "promoted-per-node-limit" | "promoted-max"; readonly service: Service }
+  /** A group is promoted only if all its members run. */
+  | { readonly kind: "member-stopped"; readonly instance: Instance }
+  /** The agent's promotion score, the node attribute master-NAME. Without one, an instance is not promoted. */
+  | { readonly kind: "promotion-score" | "no-promotion-score"; readonly instance: Instance }
+  /** The terms decided: one node has the best score, or every node has a negative one. */
+  | { readonly kind: "best-score" | "no-node" }
+  /** `rival` has the same score, and lost by this rule. */
+  | { readonly kind: "tie"; readonly rule: TieRule; readonly rival: Node };
+
+export type TieRule = "current" | "capacity" | "load" | "name";
+
+/** One contribution to the scores of all nodes. Instances share terms. */
+export interface Term {
+  /** By `Node.index`; 0 where the term says nothing. */
+  readonly scores: readonly number[];
+  readonly why: Source;
+}
+
+/** The contest for the promoted role, for an instance that has a node. Only that node's scores count. */
+export interface Promotion {
+  readonly terms: readonly Term[];
+  /** The score by which it was ranked. */
+  readonly score: number;
+  /** Why it is or is not chosen. */
+  readonly why: Source;
+}
+
+export interface Assignment {
+  /** Absent if it is to run nowhere. A frozen instance keeps its node. */
+  readonly node?: Node | undefined;
+  /** Stopped if there is no node. */
+  readonly role: Role;
+  /** Advisory terms that would have left it without a node are omitted. */
+  readonly terms: readonly Term[];
+  /** The sum of the terms, by `Node.index`. A negative sum excludes the node. */
+  readonly scores: readonly number[];
+  /** The tie-break that chose the node, or what left it without one. */
+  readonly why: Source;
+  readonly promotion?: Promotion | undefined;
+  /** What it would have been given with quorum. */
+  readonly forgone?: { readonly node: Node; readonly role: Role } | undefined;
+}
+
+export interface Placement {
+  /** By `Instance.index`. */
+  readonly assignments: readonly Assignment[];
+  /** The instances in the order in which they were decided. */
+  readonly sequence: readonly Instance[];
+  /** The services by priority and, where capacity counts, by their claim to it. */
+  readonly precedence: readonly Service[];
+  readonly problems: readonly Problem[];
+}

@@ -1,0 +1,59 @@
+// Promotion scores: the node attributes by which agents say where they can be promoted.
+
+import { addScores, parseScore } from "../../../model/values/score.ts";
+import { copiesOf } from "../observe/queries.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { type Board, closureOf, nodeOf, sheetFor } from "./board.ts";
+import type { Term } from "./placement.ts";
+import { coreOf, currentNodeOf, leadOf } from "./rows.ts";
+import { termOf, totalOn } from "./terms.ts";
+
+/** The sum of the scores of the row's members on a node; undefined if none has one. */
+export function promotionScoreOf(board: Board, lead: Instance, node: Node): number | undefined {
+  let total: number | undefined;
+  for (const instance of coreOf(lead.row)) {
+    const score = memberScore(board, instance, node);
+    if (score !== undefined) total = addScores(total ?? 0, score);
+  }
+  return total;
+}
+
+/** Draws an instance to the nodes where it could be promoted. */
+export function promotionAppeal(board: Board, lead: Instance): Term {
+  const sheet = sheetFor(board, lead);
+  const peers = lead.service.pool?.unique === true ? [] : copiesOf(lead).filter((copy) => copy !== lead);
+  // Where another copy runs, the score is that copy's.
+  const taken = new Set(peers.map(currentNodeOf));
+  return termOf(board.cluster.nodes, { kind: "promotion-score", instance: lead }, (node) =>
+    totalOn(sheet, node) < 0 || closureOf(board, node) !== undefined || taken.has(node)
+      ? 0
+      : Math.max(0, promotionScoreOf(board, lead, node) ?? 0),
+  );
+}
+
+function memberScore(board: Board, instance: Instance, node: Node): number | undefined {
+  const { id, primitive, facts, row } = instance;
+  const usesHost = primitive.meta.get("container-attribute-target") === "host";
+  const host = usesHost ? nodeOf(board, board.cluster.links.get(node)?.host ?? leadOf(row)) : undefined;
+  const { attributes } = node.kind === "guest" && host !== undefined ? host : node;
+
+  // What a container that is not running has said of itself is stale.
+  const container = board.cluster.links.get(node)?.host;
+  if (!usesHost && container?.primitive.implicit === "container" && container.active.length === 0) return undefined;
+
+  const historyId = facts.find((fact) => fact.node === node)?.historyId ?? id;
+  const shared = instance.service.pool?.unique === true ? undefined : attributes.get(`master-${primitive.id}`);
+  const text = attributes.get(`master-${historyId}`) ?? attributes.get(`master-${id}`) ?? shared;
+  return text === undefined || !isCredible(instance, node) ? undefined : (parseScore(text) ?? 0);
+}
+
+/** A score may be stale until the resource has been probed on the node. At the very first start, there is no other. */
+function isCredible(instance: Instance, node: Node): boolean {
+  const { service, primitive, row } = instance;
+  const isSeen = ({ facts }: Instance, where?: Node) =>
+    facts.some((fact) => (where ?? fact.node) === fact.node && (fact.known || fact.role !== "Stopped"));
+
+  if (!isSeen(instance)) return true;
+  const rows = service.pool?.unique === true ? [row] : service.rows;
+  return rows.some(({ instances }) => instances.some((peer) => peer.primitive === primitive && isSeen(peer, node)));
+}

@@ -1,0 +1,151 @@
+// The choice of the promoted instances of a clone or bundle, once all its instances have their nodes.
+
+import { addScores, INFINITY } from "../../../model/values/score.ts";
+import { neverDemotes, sparesReplica } from "../compile/accidents.ts";
+import type { Pool } from "../define/definitions.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import { type Board, bondsAt, nodeOf, sheetFor, turnOf } from "./board.ts";
+import { concernsPromotion } from "./bond-roles.ts";
+import { bondTerm, primaryNodes } from "./colocation.ts";
+import { ranked } from "./lists.ts";
+import { influencesOn, rankAhead } from "./look-ahead.ts";
+import type { Source, Term } from "./placement.ts";
+import { promotionScoreOf } from "./promotion-score.ts";
+import { coreOf, isPromoted, leadOf } from "./rows.ts";
+import { ban, sheetOf, termOf, termOn, totalOn } from "./terms.ts";
+
+/** A row that has a node. */
+interface Candidate {
+  readonly lead: Instance;
+  readonly members: readonly Instance[];
+  /** Where constraints see it; for a bundle, the container's node. */
+  readonly host: Node;
+  /** What decides whether it may be promoted. */
+  readonly terms: readonly Term[];
+  readonly fitness: number;
+}
+
+export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
+  const candidates = service.rows.flatMap((row) => candidateOf(board, leadOf(row)) ?? []);
+  const contest = contestOf(board, service, candidates);
+  const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
+  const shared = contest.terms.slice(1);
+
+  const counts = new Map<Node, number>();
+  let promoted = 0;
+  const verdictOn = (candidate: Candidate): Source => {
+    const { lead, members, host } = candidate;
+    if (members.some(({ frozen }) => frozen !== undefined)) return { kind: "frozen", instance: lead };
+    if (scoreOf(candidate) < 0) return { kind: "no-node" };
+    if (promoted >= promotedMax) return { kind: "promoted-max", service };
+    if ((counts.get(host) ?? 0) >= promotedPerNode) return { kind: "promoted-per-node-limit", service };
+    return { kind: "best-score" };
+  };
+
+  const meritsOf = (candidate: Candidate) => [
+    // A frozen primary cannot be demoted, so it takes its place first.
+    Number(candidate.members.some((member) => member.frozen !== undefined && isPromoted(member))),
+    scoreOf(candidate),
+    Number(candidate.members.some(isPromoted)),
+    Number(candidate.lead.active.length > 0),
+    candidate.fitness,
+    -turnOf(board, candidate.lead),
+  ];
+
+  for (const candidate of ranked(candidates, meritsOf)) {
+    const { members, host } = candidate;
+    const why = verdictOn(candidate);
+    const isChosen = why.kind === "best-score" || (why.kind === "frozen" && members.some(isPromoted));
+    if (isChosen) {
+      promoted += 1;
+      counts.set(host, (counts.get(host) ?? 0) + 1);
+    }
+
+    const promotion = { terms: [...candidate.terms, ...shared], score: scoreOf(candidate), why };
+    for (const member of members) {
+      const assignment = board.assignments.get(member);
+      if (assignment?.node === undefined) continue;
+      const role = isChosen && member.frozen === undefined ? "Promoted" : assignment.role;
+      board.assignments.set(member, { promotion, ...assignment, role });
+    }
+  }
+}
+
+function candidateOf(board: Board, lead: Instance | undefined): Candidate | undefined {
+  const members = lead === undefined ? [] : coreOf(lead.row);
+  const [first] = members;
+  const host = nodeOf(board, lead);
+  const node = nodeOf(board, first);
+  if (lead === undefined || first === undefined || host === undefined || node === undefined) return undefined;
+
+  const { nodes } = board.cluster;
+  const score = promotionScoreOf(board, lead, node);
+  const kind = score === undefined ? "no-promotion-score" : "promotion-score";
+  const terms = [
+    termOn(nodes, { kind, instance: first }, host, score ?? -1),
+    ...standingTerms(board, lead, host, node),
+    ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
+    ...bondTerms(board, lead),
+    ...(members.some(isPromoted) ? [] : entryTerms(board, lead)),
+  ];
+  const fitness = terms.reduce((total, { scores }) => addScores(total, scores[host.index] ?? 0), 0);
+  return { lead, members, host, terms, fitness };
+}
+
+/** `node` is where the row's members run. For the promoted role, a location names a replica's guest node, not its host. */
+function standingTerms({ cluster, standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
+  const isPromotedReplica = host !== node && coreOf(lead.row).some(isPromoted);
+  return (standing.promotionTerms.get(lead) ?? []).flatMap(({ scores, why }) => {
+    // A ticket, or a ban from the host, prevents the promotion of a replica, but does not demote it.
+    if (isPromotedReplica && why.kind === "ticket" && sparesReplica(why.dependency)) return [];
+    const isBarred = !isPromotedReplica && (scores[host.index] ?? 0) <= -INFINITY;
+    return [termOn(cluster.nodes, why, host, isBarred ? -INFINITY : (scores[node.index] ?? 0))];
+  });
+}
+
+/** The bonds that only a new promotion must satisfy. */
+function entryTerms(board: Board, lead: Instance): Term[] {
+  return bondsAt(board.bonds.byDependent, lead).flatMap((bond) => {
+    const applies = bond.why.kind === "colocation" && neverDemotes(bond.why.colocation);
+    const primaries = applies ? primaryNodes(board, bond) : undefined;
+    return primaries === undefined ? [] : [bondTerm(board, bond, primaries, [0, -INFINITY])];
+  });
+}
+
+function obstacleTo(board: Board, instance: Instance): Source | undefined {
+  if (nodeOf(board, instance) === undefined) return { kind: "member-stopped", instance };
+  if (instance.primitive.settings.roleLimit === "Unpromoted") return { kind: "target-role", instance };
+  const fact = instance.facts.find(({ failed }) => failed?.failure.operation === "promote");
+  return fact && { kind: "recovery", instance, fact };
+}
+
+function bondTerms(board: Board, lead: Instance): Term[] {
+  return bondsAt(board.bonds.byDependent, lead)
+    .filter(concernsPromotion)
+    .flatMap((bond) => {
+      const primaries = primaryNodes(board, bond);
+      if (primaries === undefined) return [];
+
+      const score = bond.dependentRole === "Promoted" ? bond.score : -bond.score;
+      const apart = bond.dependentRole === "Promoted" && score >= INFINITY ? -INFINITY : 0;
+      return [bondTerm(board, bond, primaries, [score, apart])];
+    });
+}
+
+/** Ranks the nodes: the fitness of their candidates, and the preferences of what depends on the promoted role. */
+function contestOf(board: Board, service: Service, candidates: readonly Candidate[]) {
+  const { nodes } = board.cluster;
+  // A bundle's locations place its containers, and have no say in promotion.
+  const pool = service.definition.kind === "bundle" ? sheetOf(nodes, []) : sheetFor(board, service);
+
+  const totals = new Map<Node, number>();
+  for (const { host, fitness } of candidates.filter(({ fitness }) => fitness >= 0)) {
+    totals.set(host, addScores(totals.get(host) ?? Math.max(0, totalOn(pool, host)), fitness));
+  }
+
+  const contest = sheetOf(nodes, [termOf(nodes, { kind: "best-score" }, (node) => totals.get(node) ?? -INFINITY)]);
+  for (const bond of influencesOn(board, service)) {
+    if (bond.primaryRole === "Promoted") rankAhead(board, contest, bond);
+  }
+  return contest;
+}

@@ -1,0 +1,36 @@
+// The parts of a row: which instance chooses its node, and which ones take a role.
+
+import type { Instance, Node, Row, Service } from "../observe/state.ts";
+
+/** What has scores: an instance, or a clone or bundle as a whole. */
+export type Party = Instance | Service;
+
+export function serviceOf(party: Party): Service {
+  return "row" in party ? party.service : party;
+}
+
+/** The instance that chooses the row's node: a replica's container, or the first member. */
+export function leadOf({ instances }: Row): Instance | undefined {
+  return instances.find(({ primitive }) => primitive.implicit === "container") ?? instances[0];
+}
+
+/** The configured instances, without those that a bundle implies. Only they are promoted. */
+export function coreOf({ instances }: Row): readonly Instance[] {
+  return instances.filter(({ primitive }) => primitive.implicit === undefined);
+}
+
+export function isContent(party: Party): boolean {
+  return "row" in party && party.service.definition.kind === "bundle" && party.primitive.implicit === undefined;
+}
+
+export function currentNodeOf(instance: Instance): Node | undefined {
+  return instance.active[0]?.node;
+}
+
+export function hasFailed({ facts }: Instance): boolean {
+  return facts.some(({ failed }) => failed !== undefined);
+}
+
+export function isPromoted({ active }: Instance): boolean {
+  return active.some(({ role }) => role === "Promoted");
+}

@@ -1,0 +1,219 @@
+// Standing terms: those that hold wherever the other resources are placed.
+
+import { append, flatMap } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { neverFences, splitRows } from "../compile/accidents.ts";
+import type { Cluster, Location, Subject, TicketDependency } from "../compile/cluster.ts";
+import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
+import type { Source, Term } from "./placement.ts";
+import { currentNodeOf, isContent, leadOf, type Party } from "./rows.ts";
+import { ban, termOf, termOn } from "./terms.ts";
+
+type Terms = Map<Party, Term[]>;
+
+export interface Standing {
+  /** For each instance, and for each clone or bundle as a whole. */
+  readonly terms: ReadonlyMap<Party, readonly Term[]>;
+  /** The terms that concern only the promoted role, by the lead of a row. */
+  readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
+}
+
+export function standingOf(cluster: Cluster): Standing {
+  const terms: Terms = new Map();
+  const promotionTerms: Terms = new Map();
+
+  addAdmission(cluster, terms);
+  for (const location of cluster.locations) {
+    const term = termOf(cluster.nodes, { kind: "location", location }, (node) => location.scores.get(node) ?? 0);
+    if (location.role === "Promoted") addForPromotion(promotionTerms, location.subject, term);
+    else for (const party of locatedBy(location.subject)) append(terms, party, term);
+  }
+
+  for (const dependency of cluster.ticketDependencies.filter(isWithheld)) {
+    const term = ban(cluster.nodes, { kind: "ticket", dependency });
+    if (barsOnlyPromotion(dependency)) addForPromotion(promotionTerms, dependency.subject, term);
+    else for (const party of ticketHolders(dependency)) append(terms, party, term);
+  }
+
+  addSplitGroups(cluster, terms);
+  addBaseScores(cluster, terms);
+  addHealth(cluster, terms);
+  addNodeBans(cluster, terms);
+  for (const instance of cluster.instances) addHistory(cluster, terms, instance);
+  return { terms, promotionTerms };
+}
+
+/** Whom a location's scores go to. In a colocated group, the other members follow the first. */
+function locatedBy({ service, definition, whole, rows }: Subject): readonly Party[] {
+  if (service.definition.kind === "bundle" && definition.kind !== "bundle") {
+    return rows.flat().filter(({ primitive }) => primitive === definition);
+  }
+  if (whole) return locatedIn(service);
+  return rows.flatMap((row) => (row[0] !== undefined && isColocated(service) ? [row[0]] : row));
+}
+
+function locatedIn(service: Service): readonly Party[] {
+  const instances = service.rows.flatMap((row) => (isColocated(service) ? (leadOf(row) ?? []) : row.instances));
+  return service.pool === undefined ? instances : [service, ...instances];
+}
+
+function isColocated({ definition }: Service): boolean {
+  const content = definition.kind === "clone" ? definition.content : definition;
+  return content.kind !== "group" || content.colocated;
+}
+
+function addForPromotion(terms: Terms, { service, whole, rows }: Subject, term: Term): void {
+  if (service.pool?.promotable !== true) return;
+  const covered = whole ? service.rows : rows.flatMap(([first]) => first?.row ?? []);
+  for (const lead of covered.flatMap((row) => leadOf(row) ?? [])) append(terms, lead, term);
+}
+
+function isWithheld({ ticket }: TicketDependency): boolean {
+  return !ticket.granted || ticket.standby;
+}
+
+/** loss-policy=freeze leaves the active instances alone, and so does a fence that never comes. */
+function ticketHolders(dependency: TicketDependency): readonly Party[] {
+  const { ticket, lossPolicy, subject } = dependency;
+  const instances = subject.rows.flat();
+  const sparesActive = lossPolicy === "freeze" || neverFences(dependency);
+  if (sparesActive && !ticket.granted) return instances.filter(({ active }) => active.length === 0);
+  return subject.whole && subject.service.pool !== undefined ? [subject.service, ...instances] : instances;
+}
+
+function barsOnlyPromotion({ role, lossPolicy }: TicketDependency): boolean {
+  return role === "Promoted" && lossPolicy !== "stop";
+}
+
+/** Bans the nodes that no location names, in an opt-in cluster and under exclusive discovery. */
+function addAdmission(cluster: Cluster, terms: Terms): void {
+  const { nodes, definitions } = cluster;
+  const byService = new Map<Service, Location[]>();
+  for (const location of cluster.locations) append(byService, location.subject.service, location);
+
+  for (const service of cluster.services) {
+    const locations = byService.get(service) ?? [];
+    const exclusive = locations.filter(({ discovery, subject }) => discovery === "exclusive" && subject.whole);
+    if (definitions.properties.symmetric && exclusive.length === 0) continue;
+
+    const naming = exclusive.length > 0 ? exclusive : locations.filter(({ role }) => role !== "Promoted");
+    const why: Source = { kind: exclusive.length > 0 ? "exclusive-discovery" : "opt-in" };
+    for (const party of partiesOf(service).filter((party) => !isImplied(party))) {
+      const relevant = naming.filter(({ subject }) => covers(subject, party));
+      if (relevant.length === 0 && definitions.properties.symmetric) continue;
+      const isNamed = (node: Node) => relevant.some(({ scores }) => scores.has(node));
+      append(
+        terms,
+        party,
+        ban(nodes, why, (node) => !isNamed(node)),
+      );
+    }
+  }
+}
+
+function partiesOf(service: Service): readonly Party[] {
+  const instances = flatMap(service.rows, (row) => row.instances);
+  return service.pool === undefined ? instances : [service, ...instances];
+}
+
+function covers({ whole, rows }: Subject, party: Party): boolean {
+  return whole || !("row" in party) || rows.some((row) => row.includes(party));
+}
+
+/** Its node follows from that of its machine or container, so it needs no location. */
+function isImplied(party: Party): boolean {
+  return "row" in party && (party.primitive.implicit === "connection" || isContent(party));
+}
+
+function addSplitGroups({ nodes, colocations }: Cluster, terms: Terms): void {
+  for (const member of [...splitRows(colocations)].flatMap(({ instances }) => instances)) {
+    const node = currentNodeOf(member);
+    if (node !== undefined) append(terms, member, termOn(nodes, { kind: "split-group" }, node, INFINITY));
+  }
+}
+
+function addBaseScores(cluster: Cluster, terms: Terms): void {
+  const term = termOf(cluster.nodes, { kind: "base-score" }, (node) => baseScoreOf(cluster, node));
+  if (term.scores.every((score) => score === 0)) return;
+  for (const party of cluster.services.flatMap(partiesOf)) append(terms, party, term);
+}
+
+function addHealth(cluster: Cluster, terms: Terms): void {
+  if (cluster.definitions.properties.healthStrategy === "none") return;
+  const health = termOf(cluster.nodes, { kind: "health" }, (node) => healthOf(cluster, node));
+  const lenient = { ...health, scores: health.scores.map((score) => Math.max(score, 0)) };
+
+  for (const service of cluster.services) {
+    const term = service.definition.settings.allowUnhealthyNodes ? lenient : health;
+    for (const party of locatedIn(service)) append(terms, party, term);
+  }
+}
+
+function addNodeBans(cluster: Cluster, terms: Terms): void {
+  const { nodes, links, services } = cluster;
+  if (links.size === 0) return;
+
+  const bundleNodes = ban(nodes, { kind: "bundle-node" }, (node) => isBundleNode(cluster, node));
+  const membersOnly = ban(nodes, { kind: "members-only" }, ({ kind }) => kind !== "member");
+  // A machine must run where its connection can, whereas a bundle's container may be reached through another node.
+  const machines = new Set<Party | undefined>(
+    [...links].flatMap(([node, { host }]) => (isBundleNode(cluster, node) ? [] : [host])),
+  );
+
+  for (const party of services.flatMap(partiesOf).filter((party) => !isContent(party))) {
+    append(terms, party, needsMember(party) || machines.has(party) ? membersOnly : bundleNodes);
+  }
+}
+
+function needsMember(party: Party): boolean {
+  return "row" in party && (party.primitive.isFenceDevice || party.primitive.connectsTo !== undefined);
+}
+
+/** Stickiness, failures and locks. */
+function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void {
+  const { stickiness, migrationThreshold } = instance.primitive.settings;
+  const [current] = instance.active;
+  if (current !== undefined && instance.active.length === 1 && stickiness > 0 && instance.frozen === undefined) {
+    append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, current.node, stickiness));
+  }
+
+  if (current !== undefined && instance.frozen !== undefined) {
+    append(terms, instance, termOn(nodes, { kind: "frozen", instance }, current.node, INFINITY));
+  }
+
+  const exclude = (parties: readonly Party[], term: Term) => {
+    for (const party of parties) append(terms, party, term);
+  };
+
+  for (const fact of instance.facts) {
+    if (hasReachedThreshold(fact, migrationThreshold)) {
+      exclude(sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
+    }
+    if (fact.excludes !== undefined) {
+      const everywhere = fact.excludes.scope === "cluster";
+      const why: Source = { kind: "excluding-failure", instance, fact };
+      exclude(
+        fact.excludes.shared ? sharersOf(instance) : [instance],
+        ban(nodes, why, (node) => everywhere || node === fact.node),
+      );
+    }
+    if (fact.lockedAtEpochSeconds !== undefined) {
+      exclude(
+        [instance],
+        ban(nodes, { kind: "shutdown-lock", instance, fact }, (node) => node !== fact.node),
+      );
+    }
+  }
+}
+
+function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: number): boolean {
+  return threshold > 0 && failCount >= threshold && ignored === undefined && retried !== true;
+}
+
+/** The copies of an anonymous clone are interchangeable, so a node that is unfit for one is unfit for all. */
+function sharersOf(instance: Instance): readonly Party[] {
+  const { service } = instance;
+  if (service.definition.kind !== "clone" || service.pool?.unique === true) return [instance];
+  return partiesOf(service);
+}

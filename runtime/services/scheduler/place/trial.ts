@@ -1,0 +1,58 @@
+// Trial scores for an instance of a clone or bundle, which depend on the nodes that other rows have taken.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
+import { isPairing } from "./bond-roles.ts";
+import type { Bond } from "./bonds.ts";
+import { choose } from "./choice.ts";
+import { bondTerm, follow, primaryNodes } from "./colocation.ts";
+import { consult } from "./look-ahead.ts";
+import type { Term } from "./placement.ts";
+import { currentNodeOf } from "./rows.ts";
+import { add, ban, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
+
+/** The instance's scores under the limits, with its advisory bonds and its dependents' preferences. */
+export function weigh(board: Board, instance: Instance, limits: readonly Term[]): Sheet {
+  const sheet = copyOf(sheetFor(board, instance));
+  const bonds = bondsAt(board.bonds.byDependent, instance);
+  for (const term of limits) add(sheet, term);
+
+  for (const bond of bonds) if (bond.score >= INFINITY && isPairing(bond)) pair(board, sheet, instance, bond);
+  consult(board, sheet, instance, "mandatory");
+
+  for (const bond of bonds.filter(({ score }) => !isMandatory(score))) {
+    if (isPairing(bond)) pair(board, sheet, instance, bond);
+    else follow(board, sheet, bond);
+  }
+  consult(board, sheet, instance, "advisory");
+  return sheet;
+}
+
+function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void {
+  const partner = partnerNode(board, sheet, instance, bond);
+  if (partner === undefined) return;
+
+  if (isMandatory(bond.score)) add(sheet, bondTerm(board, bond, [partner], [0, -INFINITY]));
+  else advise(board, sheet, bondTerm(board, bond, [partner], [bond.score, 0]));
+}
+
+/** Its current node if the primary is there, and otherwise the best of the primary's nodes. */
+function partnerNode(board: Board, sheet: Sheet, instance: Instance, bond: Bond): Node | undefined {
+  const primaries = primaryNodes(board, bond) ?? [];
+  const current = currentNodeOf(instance);
+  if (
+    current !== undefined &&
+    primaries.includes(current) &&
+    closureOf(board, current) === undefined &&
+    totalOn(sheet, current) >= 0
+  )
+    return current;
+
+  const trial = copyOf(sheet);
+  add(
+    trial,
+    ban(board.cluster.nodes, bond.why, (node) => !primaries.includes(node)),
+  );
+  return choose(board, instance, trial).node;
+}

@@ -1,0 +1,53 @@
+// A dependency between instances, along which the rules carry claims.
+
+import type { Verb } from "../compile/cluster.ts";
+import type { Instance } from "../observe/state.ts";
+import type { Tie } from "./step.ts";
+
+export type Rows = readonly (readonly Instance[])[];
+
+export type DependencyKind =
+  /** A mandatory ordering. The step of `first` is required, required only for a new step, or repeated by a dependent. */
+  | "required"
+  | "one-way"
+  | "repeated"
+  /** A dependent runs on top of `first`, or of its promoted role, by a symmetrical ordering. */
+  | "underlying"
+  | "underlying-role"
+  | "colocated"
+  /** A dependent follows `first` in an ordered group. */
+  | "sequence"
+  /** A dependent runs inside `first`. */
+  | "hosted"
+  /** `first` is the connection to the node on which a dependent is to run, or runs now. */
+  | "connected"
+  | "reached"
+  /** That connection is down, and no fence will stop what runs behind it. */
+  | "cut-off"
+  /** `first` gives up the promoted role that a dependent takes. */
+  | "succession";
+
+export interface Dependency {
+  readonly kind: DependencyKind;
+  readonly tie: Tie;
+  /** A row counts only if all its instances do, and `minimum` rows must count. */
+  readonly first: Rows;
+  readonly minimum: number;
+  readonly firstVerb: Verb;
+  readonly dependents: readonly Instance[];
+  readonly thenVerb: Verb;
+}
+
+/** The dependents' start needs that of all of `first`. */
+export function between(
+  kind: DependencyKind,
+  tie: Tie,
+  first: readonly Instance[],
+  dependents: readonly Instance[],
+): Dependency {
+  return { kind, tie, first: [first], minimum: 1, firstVerb: "start", dependents, thenVerb: "start" };
+}
+
+export function restrict(rows: Rows, keeps: (instance: Instance) => boolean): Rows {
+  return rows.map((row) => row.filter(keeps)).filter((row) => row.length > 0);
+}

@@ -1,0 +1,99 @@
+// Fences: which nodes need one, and whether it can be carried out.
+
+import type { Cluster } from "../compile/cluster.ts";
+import { factOn, stillResponds } from "../observe/queries.ts";
+import type { Fact, Instance, Node } from "../observe/state.ts";
+import type { Goals } from "./goal.ts";
+import type { NodeStep, Premise } from "./step.ts";
+
+/** Blocked fences included. */
+export type Fences = ReadonlyMap<Node, NodeStep>;
+
+export function fencesOf(cluster: Cluster, goals: Goals): Fences {
+  const fences = new Map<Node, NodeStep>();
+
+  // A guest shares the fate of its host's node, which may be a remote one.
+  for (const kind of ["member", "remote", "guest"]) {
+    for (const node of cluster.nodes) {
+      const why = node.kind === kind ? fenceCause(cluster, node, goals, fences) : undefined;
+      if (why === undefined) continue;
+
+      const step: NodeStep = { kind: "node", operation: "fence", node, why };
+      if (kind === "guest")
+        fences.set(node, { implied: "host", blocked: hostObstacle(cluster, node, fences), ...step });
+      else fences.set(node, { blocked: obstacle(cluster, node), ...step });
+    }
+  }
+  return fences;
+}
+
+function fenceCause(cluster: Cluster, node: Node, goals: Goals, fences: Fences): Premise | undefined {
+  const distrust = cluster.distrusted.get(node);
+  if (distrust !== undefined) return { kind: "distrust", node, distrust };
+
+  const link = cluster.links.get(node);
+  if (link === undefined) return undefined;
+
+  const { host, connection } = link;
+  if (host !== undefined) {
+    const isGone = ({ node: carrier }: Fact) => fences.has(carrier) && !stillResponds(cluster.distrusted, carrier);
+    const isLost = host.frozen === undefined && host.active.some(isGone);
+    return isLost ? { kind: "distrust", node, distrust: { kind: "host-failed", instance: host } } : undefined;
+  }
+
+  const needsFence = goals(connection).node === undefined && isAbandoned(cluster, node, connection, fences);
+  return needsFence ? { kind: "connection-unplaced", node, instance: connection } : undefined;
+}
+
+/** Whether a remote node that gets no connection may be left with resources, which nothing could stop or probe. */
+function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences: Fences): boolean {
+  const { fencingEnabled, startupFencing } = cluster.definitions.properties;
+  if (!fencingEnabled) return false;
+
+  // A fence erases the node's history, so what is recorded as active has run since the last one.
+  if (node.fenced && cluster.instances.every(({ active }) => active.every((fact) => fact.node !== node))) return false;
+  if (node.state === undefined && startupFencing) return true;
+  if (connection.frozen !== undefined) return false;
+  if (connection.active.some((fact) => fact.failed !== undefined)) return true;
+
+  // A connection that works is stopped last.
+  if (connection.active.some((fact) => !fences.has(fact.node))) return false;
+
+  const facts = cluster.instances.flatMap((instance) => factOn(instance, node) ?? []);
+  const isUnknown = facts.length === 0 && connection.active.length > 0;
+  return isUnknown || facts.some(({ role }) => role !== "Stopped");
+}
+
+function obstacle(cluster: Cluster, node: Node): Premise | undefined {
+  const { fencingEnabled, noQuorumPolicy, fenceRemoteWithoutQuorum } = cluster.definitions.properties;
+  if (!fencingEnabled) return { kind: "fencing-disabled" };
+  if (!cluster.canFence) return { kind: "no-fence-device" };
+  if (!cluster.instances.some(({ primitive }) => primitive.settings.managed)) return { kind: "nothing-managed" };
+  if (cluster.quorate || noQuorumPolicy === "ignore") return undefined;
+
+  // A partition without quorum may fence only its own nodes.
+  const connection = cluster.links.get(node)?.connection;
+  const isOwn =
+    connection === undefined
+      ? node.presence === "online"
+      : fenceRemoteWithoutQuorum || connection.active.some((fact) => fact.node.presence === "online");
+  return isOwn ? undefined : { kind: "no-quorum" };
+}
+
+function hostObstacle(cluster: Cluster, guest: Node, fences: Fences): Premise | undefined {
+  const host = cluster.links.get(guest)?.host;
+  if (host === undefined) return undefined;
+
+  for (const { node } of host.active) {
+    const premise = unreachable(node, fences);
+    if (premise !== undefined) return premise;
+  }
+  return host.frozen === undefined || host.active.length === 0 ? undefined : { kind: "frozen", instance: host };
+}
+
+/** Why nothing can be stopped on the node, neither by its executor nor by a fence. */
+export function unreachable(node: Node, fences: Fences): Premise | undefined {
+  const fence = fences.get(node);
+  if (fence !== undefined) return fence.blocked && { kind: "unfenceable", node, premise: fence.blocked };
+  return node.kind === "member" && node.presence !== "online" ? { kind: "unreachable", node } : undefined;
+}

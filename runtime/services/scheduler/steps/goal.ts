@@ -1,0 +1,80 @@
+// An instance's goal: its observed state set against its assignment.
+
+import type { Cluster } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Fact, Instance, Migration, Node } from "../observe/state.ts";
+import type { Placement } from "../place/placement.ts";
+
+export interface Goal {
+  readonly instance: Instance;
+  /** The assigned node and role. */
+  readonly node: Node | undefined;
+  readonly role: Role;
+  /** Where it is active. If it does not require fencing, a copy on an unclean node is disregarded beside one elsewhere. */
+  readonly copies: readonly Fact[];
+  /** It is promoted now. */
+  readonly promoted: boolean;
+  /** The live migration that takes it to its node, unless a rule forbids it. */
+  readonly migration: { readonly source: Node; readonly target: Node; readonly halfDone: boolean } | undefined;
+}
+
+export type Goals = (instance: Instance) => Goal;
+
+export function goalsOf(cluster: Cluster, placement: Placement): Goals {
+  const goals = cluster.instances.map((instance) => goalOf(cluster, placement, instance));
+  return (instance) => goals[instance.index] ?? goalOf(cluster, placement, instance);
+}
+
+function goalOf(cluster: Cluster, placement: Placement, instance: Instance): Goal {
+  const { node, role = "Stopped" } = placement.assignments[instance.index] ?? {};
+  const promoted = instance.active.some((fact) => fact.role === "Promoted");
+  const migration = node === undefined || isOnRemovedNode(cluster, instance) ? undefined : migrationTo(instance, node);
+  return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, migration };
+}
+
+function copiesThatCount({ distrusted }: Cluster, { active, primitive }: Instance): readonly Fact[] {
+  const { requires } = primitive.settings;
+  if (active.length < 2 || requires === "fencing" || requires === "unfencing") return active;
+
+  const trusted = active.filter(({ node }) => !distrusted.has(node));
+  return trusted.length === 0 ? active : trusted;
+}
+
+/** An agent cannot be relied on to migrate from a node that the configuration no longer knows. */
+function isOnRemovedNode({ links }: Cluster, { active, primitive }: Instance): boolean {
+  return primitive.settings.allowMigrate && active.some(({ node }) => links.get(node)?.connection.removed === true);
+}
+
+function migrationTo(instance: Instance, target: Node): Goal["migration"] {
+  const { active, frozen, primitive, migrations } = instance;
+  if (!primitive.settings.allowMigrate || frozen !== undefined || !active.every(isMovable)) return undefined;
+
+  const unfinished = migrations.find((migration) => migration.kind === "half-done");
+  if (unfinished !== undefined) {
+    const { source } = unfinished;
+    const resumes = unfinished.target === target && active.every(({ node }) => node === source || node === target);
+    return resumes ? { source, target, halfDone: true } : undefined;
+  }
+
+  const source = active.length === 1 && migrations.length === 0 ? active[0]?.node : undefined;
+  return source === undefined || source === target ? undefined : { source, target, halfDone: false };
+}
+
+function isMovable({ role, failed, pending, node }: Fact): boolean {
+  return role !== "Promoted" && failed === undefined && pending !== "start" && node.presence === "online";
+}
+
+/** The node on which a migration has left something to be stopped, although the instance is not active there. */
+export function leftoverNode({ kind, source, target }: Migration): Node | undefined {
+  if (kind === "source-not-stopped") return source;
+  return kind === "target-not-stopped" ? target : undefined;
+}
+
+export function isActive({ instance }: Goal): boolean {
+  return instance.active.length > 0;
+}
+
+/** A failure, a second copy or a lost ticket keeps the cluster from acting on it, so that nothing can rely on its state. */
+export function isStuck({ frozen }: Instance): boolean {
+  return frozen === "failed" || frozen === "multiple-active" || frozen === "ticket";
+}

@@ -1,0 +1,123 @@
+// Lowers a mandatory ordering to dependencies between the instances that it concerns.
+
+import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
+import type { Event, Ordering } from "../compile/cluster.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
+import { unreachable } from "./fencing.ts";
+import type { Situation } from "./situation.ts";
+
+export function ordered(situation: Situation, ordering: Ordering): Dependency[] {
+  const { first, kind, direction } = ordering;
+  if (kind !== "mandatory") return [];
+
+  // "Stop A, then stop B" makes A start after B, but does not make it need B.
+  if (direction === "inverse" && !first.every(goesDown)) return [];
+
+  // What follows a bundle outlives its content, but does not start without it.
+  const awaitsContent = first.some(
+    ({ subject, verb }) => verb === "start" && subject.service.definition.kind === "bundle",
+  );
+  return [
+    ...lowered(situation, ordering, flatMap(first, awaitedRows), direction),
+    ...(awaitsContent ? lowered(situation, ordering, first.flatMap(rowsOf), "one-way") : []),
+  ];
+}
+
+function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction: Ordering["direction"]): Dependency[] {
+  const { first, then, minimum } = ordering;
+  const [event] = first;
+  if (event === undefined) return [];
+
+  const whole: Dependency = {
+    kind: direction === "one-way" ? "one-way" : "required",
+    tie: { kind: "ordering", ordering },
+    first: rows,
+    minimum: minimum ?? 1,
+    firstVerb: event.verb,
+    dependents: flat(rowsOf(then)),
+    thenVerb: then.verb,
+  };
+  if (minimum !== undefined) return [whole];
+  if (goesDown(event) && whole.first.length === 0) return [];
+
+  const later = direction === "inverse" ? event : then;
+  if (isPool(event) && isPool(then) && later.subject.service.pool?.interleave === true)
+    return goesDown(event) ? [] : interleaved(situation, whole, then, direction === "as-written");
+
+  if (goesDown(event) && goesDown(then) && isPool(then) && direction === "inverse")
+    return [{ ...whole, dependents: copiesBeneath(situation, whole.first, rowsOf(then)) }];
+  if (direction !== "as-written") return [whole];
+
+  // A copy that starts on another node is of no concern to a resource that is not cloned.
+  const machine = machineOf(situation, whole.dependents);
+  const isLocal = isPool(event) && !isPool(then);
+  const triggers = flat(whole.first.filter((row) => !isLocal || machineOf(situation, row) === machine));
+  const repeated: Dependency = repetition(whole, triggers);
+  if (then.verb !== "start") return [whole, repeated];
+
+  const base = event.verb === "promote" ? "underlying-role" : "underlying";
+  return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents)];
+}
+
+/** A replica restarts without giving up its address. */
+function repetition(dependency: Dependency, triggers: readonly Instance[]): Dependency {
+  const dependents = dependency.dependents.filter(({ primitive }) => primitive.implicit !== "address");
+  return { ...dependency, kind: "repeated", first: [triggers], dependents };
+}
+
+/** Each copy depends only on its peers on the same machine. Only a symmetrical ordering insists that there is one. */
+function interleaved(situation: Situation, whole: Dependency, then: Event, isSymmetrical: boolean): Dependency[] {
+  const peers = groupBy(whole.first, (row) => machineOf(situation, row));
+  return flatMap(rowsOf(then), (row): Dependency[] => {
+    const first = peers.get(machineOf(situation, row)) ?? [];
+    const local = { ...whole, first, dependents: row };
+    if (!isSymmetrical) return first.length === 0 ? [] : [local];
+
+    // A copy that lacks the peer for its promotion does not run at all, so no primary outlasts its peer.
+    if (first.length === 0 && then.verb === "promote") return [{ ...local, thenVerb: "start" }];
+
+    // Here even the start of a bundle's content is repeated.
+    const triggers = flatMap(first, ([peer]) => peer?.row.instances ?? []);
+    return [local, repetition(local, triggers)];
+  });
+}
+
+/** The copies that wait for users that cannot stop: those on their nodes, or, with quorum, all if such a node is out of reach. */
+function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows): Instance[] {
+  const nodes = new Set(flatMap(flat(users), ({ active }) => active).map((fact) => fact.node));
+  if (cluster.quorate && [...nodes].some((node) => unreachable(node, fences) !== undefined)) return flat(copies);
+  return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.has(node)))));
+}
+
+/** The instances that take part in an event, by row. Of a bundle, only the content has roles. */
+function rowsOf({ subject, verb }: Event): Rows {
+  if (subject.service.definition.kind !== "bundle" || verb === "start" || verb === "stop") return subject.rows;
+  return subject.rows.map((row) => row.filter(({ primitive }) => primitive.implicit === undefined));
+}
+
+/** Only what is active can go down. A replica counts as started once its container is. */
+function awaitedRows(event: Event): Rows {
+  const rows = rowsOf(event);
+  if (goesDown(event)) return restrict(rows, ({ active }) => active.length > 0);
+
+  return rows.map((row) => {
+    const container = row.find(({ primitive }) => primitive.implicit === "container");
+    return container === undefined ? row : [container];
+  });
+}
+
+function goesDown({ verb }: Event): boolean {
+  return verb === "stop" || verb === "demote";
+}
+
+function isPool({ subject }: Event): boolean {
+  return subject.service.pool !== undefined && subject.whole;
+}
+
+/** The node to which a row is assigned; for a bundle's content, that of its container. */
+function machineOf({ cluster, goals }: Situation, [instance]: readonly Instance[]): Node | undefined {
+  const node = instance && goals(instance).node;
+  const host = node && cluster.links.get(node)?.host;
+  return host !== undefined && host.service === instance?.service ? goals(host).node : node;
+}

@@ -1,0 +1,121 @@
+// Turns the claims about an instance into its steps.
+
+import type { Verb } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Fact, Instance, Node } from "../observe/state.ts";
+import { type Fences, unreachable } from "./fencing.ts";
+import { type Goal, leftoverNode } from "./goal.ts";
+import type { Claims } from "./inference.ts";
+import type { Path, Premise, RoleStep } from "./step.ts";
+
+export function pathOf(goal: Goal, claims: Claims, fences: Fences): Path {
+  const { instance, migration } = goal;
+  const migrates = migration !== undefined && claims(instance, "no migrate") === undefined;
+  const steps = [
+    ...leftoverStops(goal, fences),
+    ...(migrates ? migrationSteps(goal, migration) : [...stepsDown(goal, claims, fences), ...stepsUp(goal, claims)]),
+    ...roleSteps(goal, claims, "promote"),
+  ];
+  return pathAlong(instance, steps);
+}
+
+/** The step on the assigned node, if it is needed. */
+function roleSteps({ instance, node }: Goal, claims: Claims, operation: Verb): RoleStep[] {
+  const why = claims(instance, operation);
+  if (why === undefined || node === undefined) return [];
+  return [{ kind: "role", operation, instance, node, why, blocked: claims(instance, `no ${operation}`) }];
+}
+
+function leftoverStops({ instance }: Goal, fences: Fences): RoleStep[] {
+  if (instance.frozen !== undefined || instance.migrations.length === 0) return [];
+
+  return instance.migrations.flatMap((migration) => {
+    const node = leftoverNode(migration);
+    if (node === undefined || node.maintenance || instance.active.some((fact) => fact.node === node)) return [];
+
+    const why: Premise = { kind: "unfinished-migration", instance, migration };
+    const implied = fences.has(node) ? "fence" : undefined;
+    return { kind: "role", operation: "stop", instance, node, why, implied, blocked: unreachable(node, fences) };
+  });
+}
+
+function migrationSteps({ instance }: Goal, { source, target, halfDone }: NonNullable<Goal["migration"]>): RoleStep[] {
+  const why: Premise = { kind: "placement", instance };
+  const step = { kind: "role", instance, why, migration: { source, target } } as const;
+  const steps: RoleStep[] = [
+    { operation: "migrate_to", node: source, ...step },
+    { operation: "migrate_from", node: target, ...step },
+    { operation: "stop", node: source, ...step },
+    { operation: "start", node: target, implied: "migration", ...step },
+  ];
+  return halfDone ? steps.slice(1) : steps;
+}
+
+function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
+  const { instance } = goal;
+  const steps: RoleStep[] = [];
+  for (const operation of ["demote", "stop"] as const) {
+    const why = claims(instance, operation);
+    if (why === undefined) continue;
+
+    // A node that is out of reach does not hold up the copies on other nodes.
+    const claim = claims(instance, `no ${operation}`);
+    const isLocal = claim?.kind === "unreachable" && goal.copies.some(({ node }) => node === claim.node);
+    const blocked = isLocal || claim?.kind === "unfenceable" ? undefined : claim;
+
+    for (const fact of instance.active) {
+      const { node } = fact;
+      const step = { kind: "role", operation, instance, node, why } as const;
+      const obstacle = unreachable(node, fences);
+      if (obstacle !== undefined) steps.push({ blocked: obstacle, ...step });
+      else if (fences.has(node)) steps.push({ implied: "fence", ...step });
+      else if (fact === expectedCopy(goal, claims)) steps.push({ implied: "expected", ...step });
+      else steps.push({ blocked, ...step });
+    }
+  }
+  return steps;
+}
+
+function stepsUp(goal: Goal, claims: Claims): RoleStep[] {
+  const { instance } = goal;
+  const starts = roleSteps(goal, claims, "start");
+  if (starts.length > 0) {
+    const isExpected = expectedCopy(goal, claims) !== undefined;
+    return isExpected ? starts.map((step) => ({ implied: "expected", ...step })) : starts;
+  }
+
+  const [fact] = goal.copies;
+  if (fact === undefined || instance.frozen !== undefined || claims(instance, "stop") !== undefined) return [];
+
+  // A start in flight is planned again, so that what follows it waits for its result.
+  const step = { kind: "role", instance, node: fact.node } as const;
+  if (fact.pending === "start") return [{ operation: "start", why: { kind: "pending", instance, fact }, ...step }];
+  if (fact.changed !== "reload") return [];
+  return [{ operation: "reload-agent", why: { kind: "changed", instance, fact }, ...step }];
+}
+
+/** With multiple-active=stop_unexpected, the healthy copy on the assigned node keeps running. */
+function expectedCopy({ instance, node }: Goal, claims: Claims): Fact | undefined {
+  if (instance.primitive.settings.multipleActive !== "stop_unexpected") return undefined;
+  if (claims(instance, "stop")?.kind !== "multiple-active" || claims(instance, "no start")) return undefined;
+  return instance.active.find((fact) => fact.node === node && fact.changed === undefined);
+}
+
+/** Where the steps that can run leave the instance. */
+export function pathAlong(instance: Instance, steps: readonly RoleStep[]): Path {
+  const [fact] = instance.active;
+  if (steps.length === 0) return { steps, node: fact?.node, role: fact?.role ?? "Stopped" };
+
+  const running = instance.service.pool?.promotable === true && !instance.primitive.implicit ? "Unpromoted" : "Started";
+  const roles = new Map<Node, Role>(instance.active.map(({ node, role }) => [node, role]));
+  for (const { operation, node, blocked } of steps) {
+    if (blocked !== undefined) continue;
+
+    if (operation === "stop") roles.delete(node);
+    if (operation === "start" || operation === "demote") roles.set(node, running);
+    if (operation === "promote") roles.set(node, "Promoted");
+  }
+
+  const [[node, role] = [undefined, "Stopped"] as const] = roles;
+  return { steps, node, role };
+}

@@ -1,0 +1,154 @@
+// The claims that follow directly from the observed state and the placement. The rules derive all others from them.
+
+import { copiesOf } from "../observe/queries.ts";
+import type { Instance } from "../observe/state.ts";
+import { hostsOf } from "./dependencies.ts";
+import { unreachable } from "./fencing.ts";
+import { type Goal, isActive, isStuck } from "./goal.ts";
+import type { Finding } from "./inference.ts";
+import type { Situation } from "./situation.ts";
+import type { Claim, Premise } from "./step.ts";
+import { needsUnfencing } from "./unfencing.ts";
+import { unprobedOn } from "./unprobed.ts";
+
+type Note = (claim: Claim, premise: Premise) => void;
+
+/** A claim keeps its first premise, so the sources are listed by how well they explain a step. */
+const SOURCES = [failures, lostNodes, multipleActive, strandedMigrations, placement, changes, frozen, quorum];
+
+export function seedsOf(situation: Situation): Finding[] {
+  const { cluster, goals } = situation;
+  const findings: Finding[] = [];
+  for (const instance of cluster.instances) {
+    const note: Note = (claim, premise) => findings.push({ instance, claim, premise });
+    for (const source of SOURCES) source(goals(instance), note, situation);
+  }
+  return [...failedHosts(situation), ...findings, ...awaitedProbes(situation)];
+}
+
+function failures({ instance, node }: Goal, note: Note): void {
+  const keepsExpected = instance.multiplyActive && instance.primitive.settings.multipleActive === "stop_unexpected";
+  for (const fact of instance.active) {
+    if (fact.failed === undefined || (keepsExpected && fact.node !== node)) continue;
+
+    const isDemoteEnough = fact.failed.recovery === "demote";
+    note(isDemoteEnough ? "demote" : "stop", { kind: "failure", instance, fact });
+  }
+}
+
+function lostNodes({ copies }: Goal, note: Note, { cluster, fences }: Situation): void {
+  for (const { node, role } of copies) {
+    const fence = fences.get(node);
+    if (fence !== undefined) note("stop", fence.why);
+
+    // Without fencing, a connection can remain in the history of a node that is away.
+    const relay = fence === undefined ? cluster.links.get(node)?.connection.active[0]?.node : undefined;
+    const obstacle = unreachable(relay?.presence === "offline" && !fences.has(relay) ? relay : node, fences);
+    if (obstacle === undefined) continue;
+
+    note("no stop", obstacle);
+    if (role === "Promoted") note("no demote", obstacle);
+  }
+}
+
+function multipleActive({ instance, copies, migration }: Goal, note: Note): void {
+  if (migration !== undefined) return;
+
+  const unfinished = instance.migrations.find(({ kind }) => kind === "half-done");
+  if (unfinished !== undefined) note("stop", { kind: "unfinished-migration", instance, migration: unfinished });
+  else if (copies.length > 1) note("stop", { kind: "multiple-active", instance });
+}
+
+/** What may have arrived on a node in maintenance cannot be stopped there. */
+function strandedMigrations({ instance }: Goal, note: Note): void {
+  for (const migration of instance.migrations)
+    if (migration.kind === "target-not-stopped" && migration.target.maintenance)
+      note("no new start", { kind: "unfinished-migration", instance, migration });
+}
+
+function placement(goal: Goal, note: Note): void {
+  const { instance, node, role, promoted, migration } = goal;
+  const premise: Premise = { kind: "placement", instance };
+
+  if (node === undefined) note("no start", premise);
+  if (!isActive(goal)) note("start", premise);
+  else if (migration === undefined && goal.copies.some((fact) => fact.node !== node)) note("stop", premise);
+
+  if (role !== "Promoted") note("no promote", premise);
+  if (promoted !== (role === "Promoted")) note(promoted ? "demote" : "promote", premise);
+  // What is not promotable has no role to be demoted to.
+  if (promoted && instance.service.pool?.promotable !== true) note("stop", premise);
+}
+
+function changes({ instance, node, migration }: Goal, note: Note, { unfencings }: Situation): void {
+  if (migration !== undefined) return;
+
+  for (const fact of instance.active) {
+    // An agent cannot reload what has not finished starting.
+    const restarts = fact.changed === "restart" || (fact.changed === "reload" && fact.pending === "start");
+    if (restarts) note("stop", { kind: "changed", instance, fact });
+  }
+
+  // Unfencing may revoke the access under which it runs.
+  const unfencing = node === undefined ? undefined : unfencings.get(node);
+  if (unfencing !== undefined && needsUnfencing(instance)) note("stop", unfencing.why);
+}
+
+function frozen(goal: Goal, note: Note, { fences }: Situation): void {
+  const { instance } = goal;
+  if (instance.frozen === undefined) return;
+
+  const premise: Premise = { kind: "frozen", instance };
+  const survives = instance.active.some(({ node }) => !fences.has(node));
+  if (survives) note("frozen", premise);
+  if (!survives || isStuck(instance)) note("no start", premise);
+  if (survives && isStuck(instance)) note("no stop", premise);
+  note(goal.promoted ? "no new promote" : "no promote", premise);
+}
+
+function quorum(goal: Goal, note: Note, { cluster, fences }: Situation): void {
+  const policy = cluster.definitions.properties.noQuorumPolicy;
+  const { instance } = goal;
+  if (cluster.quorate || policy === "ignore" || instance.frozen !== undefined) return;
+  if (instance.primitive.settings.requires === "nothing") return;
+
+  const premise: Premise = { kind: "no-quorum" };
+  if (!goal.promoted) note("no promote", premise);
+
+  const mayStay = policy === "freeze" || (policy === "demote" && instance.service.pool?.promotable === true);
+  if (!mayStay || !isActive(goal)) note("no start", premise);
+
+  // The other partition may be running its copies, and cannot be fenced from here.
+  const isSplit = copiesOf(instance).some(({ active }) => active.some(({ node }) => unreachable(node, fences)));
+  if (isSplit) note("no new start", premise);
+}
+
+/** A guest node is fenced by stopping its host, and on-fail=restart-container asks for the same. */
+function failedHosts({ cluster, fences }: Situation): Finding[] {
+  const findings: Finding[] = [];
+  const stop = (instance: Instance | undefined, premise: Premise) => {
+    if (instance !== undefined) findings.push({ instance, claim: "stop", premise });
+  };
+
+  for (const [node, { why }] of fences) {
+    const link = cluster.links.get(node);
+    if (link?.host?.active.every((fact) => fact.failed === undefined && !fences.has(fact.node))) stop(link.host, why);
+  }
+  for (const [instance, host] of hostsOf(cluster)) {
+    const fact = instance.facts.find(({ failed }) => failed?.recovery === "restart-host");
+    if (fact !== undefined) stop(host, { kind: "failure", instance, fact });
+  }
+  return findings;
+}
+
+/** With fencing, a node that is joining holds back whatever might already run on it. */
+function awaitedProbes({ cluster, goals, fences }: Situation): Finding[] {
+  if (!cluster.definitions.properties.fencingEnabled) return [];
+
+  const joining = cluster.nodes.filter((node) => node.presence === "pending" && !fences.has(node));
+  return joining.flatMap((node) =>
+    unprobedOn(cluster, node)
+      .filter((instance) => !isActive(goals(instance)))
+      .map((instance): Finding => ({ instance, claim: "no start", premise: { kind: "unprobed", instance, node } })),
+  );
+}

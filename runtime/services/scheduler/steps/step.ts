@@ -1,0 +1,101 @@
+// The steps of a plan: what is to be done, where and why, without their order.
+
+import type { Colocation, Ordering, Verb } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Distrust, Fact, Instance, Migration, Node } from "../observe/state.ts";
+
+/**
+ * What the rules can conclude about an instance. A bare verb says that the step is needed, and "no" that it cannot run.
+ * "no start" and "no promote" also hold for an instance that is not placed in that role.
+ * "no new" forbids the step only if it turns out to be needed, so that a role that is held stays in force.
+ * "restart" is a stop followed by a start, on any node.
+ */
+export type Claim = Verb | "restart" | "frozen" | `no ${Verb | "migrate"}` | `no new ${Verb}`;
+
+/** What ties one instance to another. */
+export type Tie =
+  | { readonly kind: "ordering"; readonly ordering: Ordering }
+  | { readonly kind: "colocation"; readonly colocation: Colocation }
+  /** Neighbours in a group or in a bundle's replica, or the old and new primary of a pool. */
+  | { readonly kind: "group" | "replica" | "promotion" }
+  /** A resource and the machine or container in which it runs, or the connection to its remote or guest node. */
+  | { readonly kind: "host" | "connection" };
+
+/** Why a step is needed, or cannot run. A derived fact refers to the fact that it follows from. */
+export type Premise =
+  /** The instance's assignment: see its `why`, or that of its promotion. */
+  | { readonly kind: "placement"; readonly instance: Instance }
+  /** The fact's `failed`, `changed` or `pending`. */
+  | { readonly kind: "failure" | "changed" | "pending"; readonly instance: Instance; readonly fact: Fact }
+  /** The instance is active on several nodes, or has `frozen` set. */
+  | { readonly kind: "multiple-active" | "frozen"; readonly instance: Instance }
+  | { readonly kind: "unfinished-migration"; readonly instance: Instance; readonly migration: Migration }
+  /** The partition has no quorum; fencing is enabled without a device; fencing is disabled; no resource is managed. */
+  | { readonly kind: "no-quorum" | "no-fence-device" | "fencing-disabled" | "nothing-managed" }
+  /** The node is offline or still joining; it has asked to shut down. */
+  | { readonly kind: "unreachable" | "leaving"; readonly node: Node }
+  | { readonly kind: "distrust"; readonly node: Node; readonly distrust: Distrust }
+  /** The remote node's connection can run nowhere, while resources are or may be active behind it. */
+  | { readonly kind: "connection-unplaced"; readonly node: Node; readonly instance: Instance }
+  /** The node is unclean, and `premise` prevents its fence. */
+  | { readonly kind: "unfenceable"; readonly node: Node; readonly premise: Premise }
+  /** The node must be unfenced: for the instance's probe or start, or because the instance, a device, has changed. */
+  | {
+      readonly kind: "unfencing";
+      readonly node: Node;
+      readonly instance: Instance;
+      readonly occasion: "probe" | "start" | "device-changed";
+    }
+  /** The tie needs an instance that does not exist: an interleaved peer on the node, or enough copies for clone-min. */
+  | { readonly kind: "missing"; readonly tie: Tie }
+  /** Whether the instance runs on this joining node is unknown, and cannot be probed yet. */
+  | { readonly kind: "unprobed"; readonly instance: Instance; readonly node: Node }
+  /** It follows by `rule` from `claim` about `instance`, which holds by `premise`. Without a tie, the instance is the same. */
+  | {
+      readonly kind: "derived";
+      readonly rule: string;
+      readonly tie?: Tie | undefined;
+      readonly instance: Instance;
+      readonly claim: Claim;
+      readonly premise: Premise;
+    };
+
+/** A change of one instance's role on one node. */
+export interface RoleStep {
+  readonly kind: "role";
+  readonly operation: Verb | "migrate_to" | "migrate_from" | "reload-agent";
+  readonly instance: Instance;
+  readonly node: Node;
+  readonly why: Premise;
+  /** Nothing runs, since something else has its effect: a stop by fencing, or the start of a migrated instance. */
+  readonly implied?: "fence" | "migration" | "expected" | undefined;
+  /** It is needed but cannot run, so it is not in the graph. */
+  readonly blocked?: Premise | undefined;
+  /** Set on all steps of a live migration. */
+  readonly migration?: { readonly source: Node; readonly target: Node } | undefined;
+}
+
+export interface NodeStep {
+  readonly kind: "node";
+  readonly operation: "fence" | "unfence" | "shutdown";
+  readonly node: Node;
+  readonly why: Premise;
+  /** A guest is fenced by the stop of its host resource, or by the fence of that resource's node. */
+  readonly implied?: "host" | undefined;
+  readonly blocked?: Premise | undefined;
+}
+
+/** What happens to one instance. */
+export interface Path {
+  /** In execution order, blocked ones included. */
+  readonly steps: readonly RoleStep[];
+  /** Where and in which role it is after the steps that can run. */
+  readonly node?: Node | undefined;
+  readonly role: Role;
+}
+
+export interface Steps {
+  /** By `Instance.index`. */
+  readonly paths: readonly Path[];
+  readonly nodeSteps: readonly NodeStep[];
+}

@@ -1,0 +1,60 @@
+// Derives the steps of a plan from the observed facts and the placement.
+//
+// Fences are decided first. seeds.ts then states what each instance needs and cannot do by itself, rules.ts carries these claims along the dependencies, and
+// path.ts reads the steps from the result.
+
+import type { Cluster } from "../compile/cluster.ts";
+import { isHalted } from "../observe/queries.ts";
+import type { Node } from "../observe/state.ts";
+import type { Placement } from "../place/placement.ts";
+import { dependenciesOf } from "./dependencies.ts";
+import { type Fences, fencesOf } from "./fencing.ts";
+import { goalsOf, isStuck } from "./goal.ts";
+import { infer } from "./inference.ts";
+import { pathAlong, pathOf } from "./path.ts";
+import { seedsOf } from "./seeds.ts";
+import type { NodeStep, Path, Premise, Steps } from "./step.ts";
+import { unfencingsOf } from "./unfencing.ts";
+
+export function deriveSteps(cluster: Cluster, placement: Placement): Steps {
+  const goals = goalsOf(cluster, placement);
+  const fences = fencesOf(cluster, goals);
+
+  if (isHalted(cluster)) {
+    const paths = cluster.instances.map((instance) => pathAlong(instance, []));
+    return { paths, nodeSteps: [...fences.values(), ...shutdowns(cluster, paths, fences)] };
+  }
+
+  const unfencings = unfencingsOf(cluster, goals, fences);
+  const situation = { cluster, goals, fences, unfencings };
+  const claims = infer(seedsOf(situation), dependenciesOf(situation), goals);
+  const paths = cluster.instances.map((instance) => pathOf(goals(instance), claims, fences));
+
+  return { paths, nodeSteps: [...unfencings.values(), ...fences.values(), ...shutdowns(cluster, paths, fences)] };
+}
+
+/** A member may leave once everything that the cluster manages there has stopped. */
+function shutdowns(cluster: Cluster, paths: readonly Path[], fences: Fences): NodeStep[] {
+  const isFenced = (node: Node) => fences.has(node) && fences.get(node)?.blocked?.kind !== "nothing-managed";
+  const leaving = cluster.nodes.filter(
+    (node) => node.kind === "member" && node.leaving && node.presence === "online" && !isFenced(node),
+  );
+  if (leaving.length === 0) return [];
+
+  const obstacles = new Map<Node, Premise>();
+  for (const instance of cluster.instances) {
+    if (isStuck(instance) && !instance.primitive.settings.maintenance)
+      for (const { node } of instance.active) obstacles.set(node, { kind: "frozen", instance });
+
+    for (const { operation, node, blocked } of paths[instance.index]?.steps ?? [])
+      if (operation === "stop" && blocked !== undefined) obstacles.set(node, blocked);
+  }
+
+  return leaving.map((node) => ({
+    kind: "node",
+    operation: "shutdown",
+    node,
+    why: { kind: "leaving", node },
+    blocked: node.maintenance ? undefined : obstacles.get(node),
+  }));
+}

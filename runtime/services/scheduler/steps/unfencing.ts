@@ -1,0 +1,49 @@
+// Unfencing: which nodes must be given access to shared storage before they probe or start what needs it.
+
+import { groupBy } from "../../../kernel/objects.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { unfencingDigests } from "../define/changes.ts";
+import { factOn } from "../observe/queries.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import type { Fences } from "./fencing.ts";
+import type { Goals } from "./goal.ts";
+import type { NodeStep, Premise } from "./step.ts";
+import { unprobedOn } from "./unprobed.ts";
+
+export function needsUnfencing({ primitive }: Instance): boolean {
+  return primitive.isFenceDevice || primitive.settings.requires === "unfencing";
+}
+
+export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Map<Node, NodeStep> {
+  const steps = new Map<Node, NodeStep>();
+  const { usesUnfencing, properties } = cluster.definitions;
+  if (!usesUnfencing || !properties.fencingEnabled) return steps;
+
+  const devices = cluster.instances.filter(({ primitive, removed }) => primitive.unfences && !removed);
+  const users = groupBy(cluster.instances.filter(needsUnfencing), (instance) => goals(instance).node);
+  for (const node of cluster.nodes) {
+    if (node.kind === "member" && (fences.has(node) || node.presence !== "online" || node.leaving)) continue;
+
+    const isUnfenced = (node.attributes.get("#node-unfenced") ?? "0") !== "0";
+    const why = isUnfenced ? deviceChange(cluster, node, devices) : firstUse(cluster, node, users.get(node) ?? []);
+    if (why !== undefined) steps.set(node, { kind: "node", operation: "unfence", node, why });
+  }
+  return steps;
+}
+
+/** The node was unfenced with other parameters, by its own record or by the device's history there. */
+function deviceChange({ definitions }: Cluster, node: Node, devices: readonly Instance[]): Premise | undefined {
+  const instance = devices.find(
+    (device) =>
+      unfencingDigests(definitions, device.primitive, node).changed || factOn(device, node)?.changed !== undefined,
+  );
+  return instance && { kind: "unfencing", node, instance, occasion: "device-changed" };
+}
+
+function firstUse(cluster: Cluster, node: Node, assigned: readonly Instance[]): Premise | undefined {
+  const probed = node.presence === "online" ? unprobedOn(cluster, node).find(needsUnfencing) : undefined;
+  if (probed !== undefined) return { kind: "unfencing", node, instance: probed, occasion: "probe" };
+
+  const [instance] = assigned;
+  return instance && { kind: "unfencing", node, instance, occasion: "start" };
+}

@@ -1,0 +1,85 @@
+// What is still to be probed: each resource on each node where its state is unknown and where it could run.
+
+import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
+import type { Cluster, Location } from "../compile/cluster.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+
+/** One probe on the node would answer for all of `copies`. */
+interface Unknown {
+  readonly copies: readonly Instance[];
+  readonly node: Node;
+}
+
+export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
+  const { definitions, services, locations } = cluster;
+  if (definitions.options.skipProbes === true || !definitions.properties.startupProbes) return [];
+
+  const limits = groupBy(
+    locations.filter(({ discovery }) => discovery !== "always"),
+    ({ subject }) => subject.service,
+  );
+
+  const unknowns: Unknown[] = [];
+  for (const service of services) {
+    for (const copies of historiesOf(service)) {
+      const instance = copies.find(({ removed }) => !removed);
+      if (instance === undefined) continue;
+
+      const known = knownNodes(cluster, copies);
+      const serviceLimits = limits.get(service) ?? NONE;
+      for (const node of nodes)
+        if (!known[node.index] && couldRunOn(cluster, instance, node, serviceLimits)) unknowns.push({ copies, node });
+    }
+  }
+  return unknowns;
+}
+
+export function unprobedOn(cluster: Cluster, node: Node): Instance[] {
+  return unprobed(cluster, [node]).flatMap(({ copies }) => copies.filter(({ removed }) => !removed));
+}
+
+/** The instances, grouped by the history that they share: one probe answers for all copies of an anonymous clone. */
+function historiesOf({ rows, pool, definition }: Service): Iterable<readonly Instance[]> {
+  const instances = flatMap(rows, (row) => row.instances.filter(({ removed }) => !removed || pool?.unique === false));
+  const isShared = pool?.unique === false && definition.kind === "clone";
+  return isShared ? groupBy(instances, ({ primitive }) => primitive).values() : instances.map((instance) => [instance]);
+}
+
+/** By `Node.index`. */
+function knownNodes({ nodes }: Cluster, copies: readonly Instance[]): readonly boolean[] {
+  const isKnown = nodes.map(() => false);
+  for (const { facts } of copies) for (const { node, known } of facts) isKnown[node.index] ||= known;
+  return isKnown;
+}
+
+function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: readonly Location[]): boolean {
+  const { primitive, service, row } = instance;
+  const link = cluster.links.get(node);
+  if (service.definition.kind === "bundle" && primitive.implicit === undefined) return link?.connection.row === row;
+  if (link?.connection.service.definition.kind === "bundle") return false;
+
+  if (!isDiscovered(limits, instance, node)) return false;
+  if (primitive.hostedBy !== undefined && primitive.connectsTo === undefined) return false;
+  return suitsKind(instance, node);
+}
+
+/** Fence devices and connections need a member, and guests do not nest. */
+function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
+  const { isFenceDevice, connectsTo, implicit, meta } = primitive;
+  if (kind === "member") return true;
+  if (isFenceDevice || connectsTo !== undefined) return false;
+
+  const holdsGuest = implicit === "container" && row.instances.some((part) => part.primitive.implicit === "connection");
+  return kind === "remote" || !(holdsGuest || meta.has("remote-node"));
+}
+
+/** resource-discovery: `never` hides a node, and `exclusive` hides all nodes that no such location names. */
+function isDiscovered(limits: readonly Location[], instance: Instance, node: Node): boolean {
+  // A bundle's locations are about its containers. Its connections may need another node.
+  if (limits.length === 0 || instance.primitive.implicit === "connection") return true;
+
+  const covering = limits.filter(({ subject }) => subject.whole || subject.rows.some((row) => row.includes(instance)));
+  const here = covering.filter(({ scores }) => scores.has(node));
+  if (here.some(({ discovery }) => discovery === "exclusive")) return true;
+  return here.length === 0 && !covering.some(({ discovery }) => discovery === "exclusive");
+}

@@ -1,0 +1,167 @@
+// Checks that a plan breaks no mandatory constraint, and no node's capacity.
+
+import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Colocation, Event, Ordering } from "../compile/cluster.ts";
+import type { Role } from "../define/definitions.ts";
+import type { Node } from "../observe/state.ts";
+import { type Change, type Course, isArrival, type Unit } from "./course.ts";
+import type { Objection } from "./objection.ts";
+
+/** The changes by which units take a role on a node. A start in flight is only awaited, wherever it is. */
+function entries(units: readonly Unit[], role: Role | undefined): Change[] {
+  const isAwaited = ({ unit, node }: Change) =>
+    unit.instances.some(({ active }) => active.some((fact) => fact.node === node && fact.pending === "start"));
+  const enters = (change: Change) =>
+    role === "Promoted" ? change.operation === "promote" : isArrival(change) && !isAwaited(change);
+  return flatMap(units, ({ changes }) => changes.filter(enters));
+}
+
+function hasRole(actual: Role, wanted: Role | undefined): boolean {
+  return wanted === "Promoted" || wanted === "Unpromoted" ? (actual === "Promoted") === (wanted === "Promoted") : true;
+}
+
+export function* bannedNodes(course: Course): Iterable<Objection> {
+  for (const { subject, role, scores, origin } of course.cluster.locations) {
+    for (const change of entries(course.unitsIn(subject, role === "Promoted"), role)) {
+      const node = machineOf(course, change.unit, change.node);
+      if ((scores.get(node) ?? 0) <= -INFINITY)
+        yield { change, text: `location ${origin.constraint} forbids ${node.name}` };
+    }
+  }
+}
+
+/** Constraints see a bundle's content where its container is. */
+function machineOf(course: Course, { service }: Unit, node: Node): Node {
+  if (node.kind === "member") return node;
+
+  const host = course.cluster.links.get(node)?.host;
+  const [container] = host?.service === service ? course.unitsOf([host]) : [];
+  return container?.after.keys().next().value ?? container?.before.keys().next().value ?? node;
+}
+
+export function* brokenColocations(course: Course): Iterable<Objection> {
+  for (const colocation of course.cluster.colocations) {
+    const { dependent, dependentRole, primary, primaryRole, score, origin } = colocation;
+    if (Math.abs(score) < INFINITY || dependentRole === "Unpromoted") continue;
+    // A role that the primary cannot have gives the colocation no meaning.
+    if (!hasRole("Started", primaryRole) && primary.service.pool?.promotable !== true) continue;
+
+    const changes = entries(course.unitsIn(dependent, dependentRole === "Promoted"), dependentRole);
+    const partners =
+      changes.length === 0 ? [] : course.unitsIn(primary, primaryRole === "Promoted" || primaryRole === "Unpromoted");
+    for (const change of changes) {
+      const isBroken =
+        score > 0
+          ? !partners.some((unit) => endsBeside(course, colocation, unit, change))
+          : partners.some((unit) => staysBeside(course, colocation, unit, change));
+      if (isBroken)
+        yield {
+          change,
+          text: `it must ${score > 0 ? "" : "not "}be with ${primary.id} (colocation ${origin.constraint})`,
+        };
+    }
+  }
+}
+
+function nodesBeside(
+  course: Course,
+  { attribute, primaryRole }: Colocation,
+  unit: Unit,
+  roles: Unit["after"],
+  change: Change,
+): Node[] {
+  const siteOf = (owner: Unit, node: Node) => machineOf(course, owner, node).attributes.get(attribute)?.toLowerCase();
+  const site = siteOf(change.unit, change.node);
+  return [...roles.keys()].filter(
+    (node) => siteOf(unit, node) === site && hasRole(roles.get(node) ?? "Stopped", primaryRole),
+  );
+}
+
+/** Without an ordering, a primary may follow its dependent later, so only one that stays elsewhere or nowhere is a fault. */
+function endsBeside(course: Course, colocation: Colocation, unit: Unit, change: Change): boolean {
+  return nodesBeside(course, colocation, unit, unit.after, change).length > 0;
+}
+
+/** True if the unit is there at the end, or may still be when the change begins. */
+function staysBeside(course: Course, colocation: Colocation, unit: Unit, change: Change): boolean {
+  if (unit === change.unit) return false;
+  if (endsBeside(course, colocation, unit, change)) return true;
+
+  const ends = colocation.primaryRole === "Promoted" ? ["demote", "stop"] : ["stop", "promote"];
+  return nodesBeside(course, colocation, unit, unit.before, change).some(
+    (node) => !course.hasEndedBefore(unit, node, change, ends),
+  );
+}
+
+function changesIn(course: Course, { subject, verb }: Event): Change[] {
+  const units = course.unitsIn(subject, verb === "promote" || verb === "demote");
+  return flatMap(units, ({ changes }) =>
+    changes.length === 0 || changes.some(({ operation }) => operation === "migrate_from")
+      ? NONE
+      : changes.filter(({ operation }) => operation === verb),
+  );
+}
+
+export function* brokenOrderings(course: Course): Iterable<Objection> {
+  for (const ordering of course.cluster.orderings) {
+    if (ordering.kind !== "mandatory") continue;
+
+    const changes = changesIn(course, ordering.then);
+    const tests =
+      changes.length === 0 ? [] : ordering.first.map((event) => ({ event, isMet: testOf(course, ordering, event) }));
+    for (const change of changes) {
+      const unmet = tests.filter(({ isMet }) => !isMet(change));
+      const event = unmet[0]?.event;
+      if (event === undefined || (ordering.minimum !== undefined && unmet.length < ordering.first.length)) continue;
+      yield {
+        change,
+        text: `it does not follow the ${event.verb} of ${event.subject.id} (order ${ordering.origin.constraint})`,
+      };
+    }
+  }
+}
+
+/** Tests that the event's operations precede a change, and leave its subject in the role that the change needs. */
+function testOf(course: Course, { minimum, then, direction }: Ordering, event: Event): (change: Change) => boolean {
+  const { subject, verb } = event;
+  const pools = [subject.service.pool, then.subject.service.pool];
+  const isLocal = !pools.includes(undefined) && pools.some((pool) => pool?.interleave);
+  const awaited = minimum === undefined ? changesIn(course, event) : [];
+  const isAwaited = (first: Change, change: Change) =>
+    first !== change &&
+    (!isLocal || machineOf(course, first.unit, first.node) === machineOf(course, change.unit, change.node));
+
+  // An order of stops also orders the starts, but does not make one need the other.
+  const needsRole =
+    direction !== "inverse" && [verb, then.verb].every((step) => step === "start" || step === "promote");
+  const holdsRole = ({ after }: Unit) => [...after.values()].some((role) => verb === "start" || role === "Promoted");
+  if (needsRole && !course.unitsIn(subject, verb === "promote").some(holdsRole)) return () => false;
+  return (change) =>
+    awaited.every((first) => !isAwaited(first, change) || course.precedence.precedes(first.id, change.id));
+}
+
+/** Only the end counts: two machines that swap their nodes by live migration share one for a moment. */
+export function* overcommitments(course: Course): Iterable<Objection> {
+  if (course.cluster.definitions.properties.placement === "default") return;
+
+  const used = new Map<string, number>();
+  const use = ({ primitive }: Unit, node: Node): string[] =>
+    [...primitive.utilization].flatMap(([name, amount]) => {
+      const total = (used.get(`${node.index} ${name}`) ?? 0) + amount;
+      used.set(`${node.index} ${name}`, total);
+      return amount > 0 && total > (node.capacity.get(name) ?? 0) ? name : [];
+    });
+
+  // A bundle's content uses the capacity of its container.
+  const counts = ({ service, primitive }: Unit) =>
+    service.definition.kind !== "bundle" || primitive.implicit !== undefined;
+  for (const unit of course.unitsOf(course.cluster.instances).filter(counts)) {
+    for (const node of unit.after.keys()) if (unit.before.has(node)) use(unit, node);
+  }
+  for (const change of course.changes) {
+    const { unit, node } = change;
+    const [exceeded] = isArrival(change) && counts(unit) && !unit.before.has(node) ? use(unit, node) : [];
+    if (exceeded !== undefined) yield { change, text: `${node.name} has too little ${exceeded} left for it` };
+  }
+}

@@ -1,0 +1,92 @@
+// Checks that at no point of a plan a resource has too many copies or primaries, or is recovered before its fence.
+
+import type { Node } from "../observe/state.ts";
+import { type Change, type Course, isArrival, type Unit } from "./course.ts";
+import type { Objection } from "./objection.ts";
+
+function needsFence({ primitive: { settings } }: Unit): boolean {
+  return settings.requires === "fencing" || settings.requires === "unfencing";
+}
+
+/** With requires=quorum or nothing, the administrator accepts that a copy may survive on a lost node. */
+function isWrittenOff({ cluster }: Course, unit: Unit, node: Node): boolean {
+  return !needsFence(unit) && (cluster.distrusted.has(node) || node.presence === "offline");
+}
+
+function namesOf(nodes: Iterable<Node>): string {
+  return [...nodes].map(({ name }) => name).join(" and ");
+}
+
+export function* secondCopies(course: Course): Iterable<Objection> {
+  for (const change of course.changes) {
+    const { operation, unit, node } = change;
+    if (operation !== "start") continue;
+
+    const isShared = unit.service.pool?.unique === false && unit.primitive.implicit === undefined;
+    const limit = isShared ? (unit.service.pool?.size ?? 1) : 1;
+    const earlier = unit.changes.slice(0, unit.changes.indexOf(change)).filter(isArrival);
+    const others = new Set(earlier.map((arrival) => arrival.node));
+    for (const other of unit.before.keys()) {
+      if (!isWrittenOff(course, unit, other) && !course.hasEndedBefore(unit, other, change)) others.add(other);
+    }
+    // What has not been probed may be active.
+    for (const probe of isShared ? [] : unit.probes) {
+      const probed = course.nodeOf(probe);
+      if (probed?.kind === "member" && !course.precedence.precedes(probe.id, change.id)) others.add(probed);
+    }
+    others.delete(node);
+
+    // A restart in place adds no copy, although there may be too many.
+    const isRestart = isShared && unit.before.has(node);
+    if (others.size >= limit && !isRestart) yield { change, text: `it may still be active on ${namesOf(others)}` };
+  }
+}
+
+export function* excessPrimaries(course: Course): Iterable<Objection> {
+  const promotions = new Map<Unit["primitive"], Change[]>();
+  for (const change of course.changes) {
+    const { operation, unit, node } = change;
+    if (operation !== "promote") continue;
+
+    const earlier = promotions.get(unit.primitive) ?? [];
+    promotions.set(unit.primitive, [...earlier, change]);
+    const primaries = new Map(earlier.map((other) => [`${other.unit.id} ${other.node.index}`, other.node]));
+    for (const peer of course.unitsOf(unit.service.rows.flatMap((row) => row.instances))) {
+      for (const [other, role] of peer.primitive === unit.primitive ? peer.before : []) {
+        if (role !== "Promoted" || isWrittenOff(course, peer, other)) continue;
+        if (!course.hasEndedBefore(peer, other, change, ["demote", "stop"]))
+          primaries.set(`${peer.id} ${other.index}`, other);
+      }
+    }
+    primaries.delete(`${unit.id} ${node.index}`);
+
+    if (primaries.size >= (unit.service.pool?.promotedMax ?? 0))
+      yield {
+        change,
+        text:
+          primaries.size === 0
+            ? "it may have no primary"
+            : `it may still be promoted on ${namesOf(primaries.values())}`,
+      };
+  }
+}
+
+/** Nothing takes over from an unclean node before that is off. */
+export function* earlyRecoveries(course: Course): Iterable<Objection> {
+  for (const node of course.cluster.distrusted.keys()) {
+    for (const change of course.changes) {
+      const { operation, unit } = change;
+      if ((operation !== "start" && operation !== "promote") || !needsFence(unit)) continue;
+
+      // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies in other guests are not a guest's to hold up.
+      const isUnknown =
+        !unit.before.has(change.node) &&
+        node.kind === "member" &&
+        !unit.instances.some(({ facts }) => facts.some((fact) => fact.node === node));
+      const ranThere =
+        unit.before.has(node) && (node.kind !== "guest" || change.node === node || unit.service.pool === undefined);
+      if ((ranThere || isUnknown) && !course.isDownBefore(node, change))
+        yield { change, text: `it may be active on ${node.name}, which is not fenced by then` };
+    }
+  }
+}

@@ -1,0 +1,166 @@
+// The course of a plan as executors would take it. It is read from the real actions alone: what the planner says is implied counts for nothing.
+
+import { flat } from "../../../kernel/objects.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import type { GraphAction } from "../../transition.ts";
+import type { Cluster, Subject } from "../compile/cluster.ts";
+import type { Primitive, Role } from "../define/definitions.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import type { Precedence } from "./precedence.ts";
+
+/** What executors know by one id: an instance, or all the interchangeable copies of an anonymous clone. */
+export interface Unit {
+  readonly id: string;
+  readonly primitive: Primitive;
+  readonly service: Service;
+  readonly instances: Instance[];
+  /** Where it may be active before the plan, and after it. */
+  readonly before: Map<Node, Role>;
+  readonly after: Map<Node, Role>;
+  /** In an order in which they can run. */
+  readonly changes: Change[];
+  readonly probes: GraphAction[];
+}
+
+export interface Change {
+  /** The action's id. */
+  readonly id: number;
+  readonly operation: string;
+  readonly unit: Unit;
+  readonly node: Node;
+}
+
+const CHANGING: ReadonlySet<string> = new Set([
+  "start",
+  "stop",
+  "promote",
+  "demote",
+  "migrate_to",
+  "migrate_from",
+  "reload-agent",
+]);
+
+export function isFence({ kind, operation, attributes }: GraphAction): boolean {
+  return kind === "cluster" && operation === "stonith" && attributes["CRM_meta_stonith_action"] !== "on";
+}
+
+export function changesRole({ kind, operation }: GraphAction): boolean {
+  return kind === "resource" && CHANGING.has(operation);
+}
+
+export function isArrival({ operation }: Change): boolean {
+  return operation === "start" || operation === "migrate_from";
+}
+
+export class Course {
+  readonly cluster: Cluster;
+  readonly precedence: Precedence;
+  /** The operations that change a role, in an order in which they can run. */
+  readonly changes: Change[] = [];
+  readonly #units = new Map<string, Unit>();
+  readonly #unitOf: Unit[] = [];
+  readonly #unitsBySubject = new Map<Subject, Unit[]>();
+  readonly #nodes: ReadonlyMap<string | undefined, Node>;
+  /** The ids of the fences of each node. */
+  readonly #fences = new Map<Node, number[]>();
+
+  constructor(cluster: Cluster, precedence: Precedence) {
+    this.cluster = cluster;
+    this.precedence = precedence;
+    for (const instance of cluster.instances) this.#add(instance);
+
+    this.#nodes = new Map(cluster.nodes.map((node) => [node.name, node]));
+    for (const { action } of precedence.runnable) this.#read(action);
+    for (const { action } of precedence.stuck) this.#read(action);
+    for (const unit of this.#units.values()) this.#play(unit);
+  }
+
+  #add(instance: Instance): void {
+    const { primitive, service, active } = instance;
+    const id = service.pool?.unique === false ? primitive.id : instance.id;
+    const unit: Unit = this.#units.get(id) ?? {
+      id,
+      primitive,
+      service,
+      instances: [],
+      before: new Map(),
+      after: new Map(),
+      changes: [],
+      probes: [],
+    };
+    this.#units.set(id, unit);
+    this.#unitOf[instance.index] = unit;
+
+    unit.instances.push(instance);
+    for (const { node, role } of active) if (unit.before.get(node) !== "Promoted") unit.before.set(node, role);
+  }
+
+  #read(action: GraphAction): void {
+    const { id, operation, primitive, attributes } = action;
+    const node = this.nodeOf(action);
+    if (node === undefined) return;
+    if (isFence(action)) this.#fences.set(node, [...(this.#fences.get(node) ?? []), id]);
+
+    const unit = primitive && (this.#units.get(primitive.id) ?? this.#units.get(baseId(primitive.id)));
+    if (unit === undefined) return;
+    if (operation === "monitor" && (attributes["CRM_meta_interval"] ?? "0") === "0") unit.probes.push(action);
+    if (!changesRole(action)) return;
+
+    const change = { id, operation, unit, node };
+    unit.changes.push(change);
+    this.changes.push(change);
+  }
+
+  nodeOf({ node }: GraphAction): Node | undefined {
+    return this.#nodes.get(node);
+  }
+
+  #play({ before, after, changes }: Unit): void {
+    for (const [node, role] of before) if (!this.#isDown(node, () => true)) after.set(node, role);
+    for (const change of changes) {
+      const { operation, node } = change;
+      if (operation === "stop") after.delete(node);
+      else if (operation === "promote") after.set(node, "Promoted");
+      else if (operation === "demote" || isArrival(change)) after.set(node, "Started");
+    }
+  }
+
+  unitsOf(instances: readonly Instance[]): Unit[] {
+    return [...new Set(instances.map(({ index }) => this.#unitOf[index]))].filter((unit) => unit !== undefined);
+  }
+
+  /** Of a bundle, the containers stand for the whole, and the content for its roles. */
+  unitsIn(subject: Subject, concernsRole: boolean): readonly Unit[] {
+    const units = this.#unitsBySubject.get(subject) ?? this.unitsOf(flat(subject.rows));
+    this.#unitsBySubject.set(subject, units);
+    if (subject.service.definition.kind !== "bundle") return units;
+    return units.filter(({ primitive }) => primitive.implicit === (concernsRole ? undefined : "container"));
+  }
+
+  /** True if the node is certainly off, with all that ran there, when the change begins. */
+  isDownBefore(node: Node, change: Change): boolean {
+    return this.#isDown(node, (id) => this.precedence.precedes(id, change.id));
+  }
+
+  /** True if the unit's copy on the node has certainly ended when the change begins: by one of the operations, or with its node. */
+  hasEndedBefore(unit: Unit, node: Node, change: Change, operations: readonly string[] = ["stop"]): boolean {
+    const ends = (other: Change) =>
+      other.node === node && operations.includes(other.operation) && this.precedence.precedes(other.id, change.id);
+    return unit.changes.some(ends) || this.isDownBefore(node, change);
+  }
+
+  /** A guest goes down with its machine or container. */
+  #isDown(node: Node, counts: (id: number) => boolean, depth = 0): boolean {
+    if (this.#fences.get(node)?.some(counts) === true) return true;
+
+    const host = this.cluster.links.get(node)?.host;
+    const [unit] = host === undefined ? [] : this.unitsOf([host]);
+    if (unit === undefined || depth > this.cluster.links.size) return false;
+    if (unit.changes.some(({ operation }) => operation === "migrate_from")) return false;
+    return [...unit.before.keys()].every(
+      (machine) =>
+        unit.changes.some(({ id, operation, node }) => operation === "stop" && node === machine && counts(id)) ||
+        this.#isDown(machine, counts, depth + 1),
+    );
+  }
+}

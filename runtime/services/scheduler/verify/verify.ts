@@ -1,0 +1,150 @@
+// The verifier: checks a finished graph against the observed state, and drops what is unsafe. It shares no decision with the planner.
+
+import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { bannedNodes, brokenColocations, brokenOrderings, overcommitments } from "./constraints.ts";
+import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
+import { Course, changesRole, isFence } from "./course.ts";
+import type { Check, CheckName } from "./objection.ts";
+import {
+  isWithheld,
+  lacksQuorum,
+  startsWithoutQuorum,
+  startsWithoutTicket,
+  touchedUnmanaged,
+  unreachableNodes,
+} from "./permissions.ts";
+import { Precedence } from "./precedence.ts";
+
+/** An action that fails several checks is reported for the first. */
+const CHECKS: readonly (readonly [CheckName, Check])[] = [
+  ["unmanaged", touchedUnmanaged],
+  ["unreachable", unreachableNodes],
+  ["quorum", startsWithoutQuorum],
+  ["ticket", startsWithoutTicket],
+  ["fence", earlyRecoveries],
+  ["second-copy", secondCopies],
+  ["excess-primary", excessPrimaries],
+  ["location", bannedNodes],
+  ["colocation", brokenColocations],
+  ["order", brokenOrderings],
+  ["capacity", overcommitments],
+];
+
+export interface Violation {
+  readonly check: CheckName;
+  readonly action: GraphAction;
+  /** Completes "because ...". */
+  readonly text: string;
+}
+
+export interface Verdict {
+  /** What may run. It is the given graph if there is no violation. */
+  readonly graph: TransitionGraph;
+  readonly violations: readonly Violation[];
+  /** For the id of each action that does not run, the violation that it has or depends on. */
+  readonly dropped: ReadonlyMap<number, Violation>;
+}
+
+export function verify(cluster: Cluster, graph: TransitionGraph): Verdict {
+  const violations: Violation[] = [];
+  const dropped = new Map<number, Violation>();
+
+  // Each round removes a real action or an edge, so the loop ends.
+  for (let { synapses } = graph; ; ) {
+    const precedence = new Precedence(synapses);
+    const { stuck } = precedence;
+    const verdict = { graph: synapses === graph.synapses ? graph : { ...graph, synapses }, violations, dropped };
+    if (stuck.length === 0 && !synapses.some(({ action }) => changesRole(action))) return verdict;
+
+    const course = new Course(cluster, precedence);
+    const essential = essentialsOf(course, synapses);
+    const found = violationsIn(course, essential);
+    if (found.length === 0 && stuck.length === 0) return verdict;
+
+    const lost = dependentsOf(precedence, found, essential);
+    synapses = found.length === 0 ? released(synapses, stuck) : without(precedence, synapses, lost, essential);
+    for (const violation of found) violations.push(violation);
+    for (const [id, violation] of lost) if (!dropped.has(id)) dropped.set(id, violation);
+  }
+}
+
+/** The actions that always run: fences, and the stops and demotions for a lost quorum or ticket. */
+function essentialsOf(course: Course, synapses: readonly Synapse[]): ReadonlySet<number> {
+  const { cluster } = course;
+  const ticketless = course.unitsOf(
+    cluster.ticketDependencies.filter(isWithheld).flatMap(({ subject }) => subject.rows.flat()),
+  );
+  const changes = lacksQuorum(cluster) ? course.changes : ticketless.flatMap((unit) => unit.changes);
+
+  const retreats = changes.filter(({ operation }) => operation === "stop" || operation === "demote");
+  const fences = synapses.filter(({ action }) => isFence(action)).map(({ action }) => action);
+  return new Set([...retreats, ...fences].map(({ id }) => id));
+}
+
+function violationsIn(course: Course, essential: ReadonlySet<number>): Violation[] {
+  const { runnable, stuck } = course.precedence;
+  if (stuck.length > 0) {
+    const actions = stuck.map(({ action }) => action).filter(({ id, kind }) => kind !== "pseudo" && !essential.has(id));
+    return actions.map((action) => ({ check: "cycle", action, text: "it would wait forever" }));
+  }
+
+  const objections = new Map<number, Omit<Violation, "action">>();
+  for (const [check, objectionsOf] of CHECKS) {
+    for (const { change, text } of objectionsOf(course)) {
+      if (!essential.has(change.id) && !objections.has(change.id)) objections.set(change.id, { check, text });
+    }
+  }
+  if (objections.size === 0) return [];
+  return runnable.flatMap(({ action }) => {
+    const objection = objections.get(action.id);
+    return objection === undefined ? [] : { ...objection, action };
+  });
+}
+
+/** The offending actions and all that waits for them, up to an essential action. */
+function dependentsOf(
+  precedence: Precedence,
+  violations: readonly Violation[],
+  essential: ReadonlySet<number>,
+): Map<number, Violation> {
+  const lost = new Map(violations.map((violation) => [violation.action.id, violation]));
+
+  // The iteration includes what it adds.
+  for (const [id, violation] of lost) {
+    for (const follower of precedence.followersOf(id))
+      if (!essential.has(follower) && !lost.has(follower)) lost.set(follower, violation);
+  }
+  return lost;
+}
+
+/** A lost action that an essential one waits for becomes a barrier, which keeps the order among the essential ones. */
+function without(
+  precedence: Precedence,
+  synapses: readonly Synapse[],
+  lost: ReadonlyMap<number, Violation>,
+  essential: ReadonlySet<number>,
+): Synapse[] {
+  const awaited = new Set(essential);
+  for (const id of awaited) for (const input of precedence.inputsOf(id)) awaited.add(input);
+
+  return synapses.flatMap((synapse): Synapse | [] => {
+    const { id, operationKey } = synapse.action;
+    if (!lost.has(id)) return synapse;
+    const action = {
+      id,
+      kind: "pseudo",
+      operation: "barrier",
+      operationKey: `dropped_${operationKey}`,
+      attributes: {},
+    } as const;
+    return awaited.has(id) ? { ...synapse, action } : [];
+  });
+}
+
+/** Only essential actions and barriers are stuck, so they stop waiting for each other and for what is missing. */
+function released(synapses: readonly Synapse[], stuck: readonly Synapse[]): Synapse[] {
+  const stuckIds = new Set(stuck.map(({ action }) => action.id));
+  const free = new Set(synapses.map(({ action }) => action.id).filter((id) => !stuckIds.has(id)));
+  return synapses.map((synapse) => ({ ...synapse, inputs: synapse.inputs.filter((id) => free.has(id)) }));
+}

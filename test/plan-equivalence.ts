@@ -1,0 +1,144 @@
+// Compares two plans by what agents and machines would experience. Pseudo-actions, priorities and the numbers of anonymous instances do not count.
+
+import { childNamed, childrenNamed, type Element } from "../runtime/kernel/cib/element.ts";
+
+/** Operations are written "OPERATION RESOURCE on NODE"; missing and extra ones are followed by their attributes. */
+export interface PlanDifferences {
+  readonly missing: readonly string[];
+  readonly extra: readonly string[];
+  /** The reference has one operation wait for another, directly or not, and the plan does not. */
+  readonly unordered: readonly string[];
+  readonly deadlock: readonly string[];
+  /** The additional waits of a plan whose longest chain of operations is longer. It is equivalent all the same. */
+  readonly slower: readonly string[];
+}
+
+export interface PlanStep {
+  readonly action: Element;
+  /** The ids of the actions that it waits for. */
+  readonly inputs: readonly string[];
+}
+
+interface Plan {
+  readonly operations: readonly string[];
+  readonly waits: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Undefined if the plan cannot finish. */
+  readonly longestChain: number | undefined;
+}
+
+const COMPARED_META = new Set(
+  [
+    ...["interval", "timeout", "start_delay", "op_target_rc", "on_fail", "role", "migrate_source", "migrate_target"],
+    ...["stonith_action", "priority_fencing_delay", "notify", "notify_type", "notify_operation"],
+    ...["clone_max", "clone_node_max", "globally_unique", "promoted_max", "promoted_node_max"],
+  ].map((name) => `CRM_meta_${name}`),
+);
+const NOTIFY_LIST = /^CRM_meta_notify_.*_(uname|resource)$/;
+
+/** Both arguments are <transition_graph> elements. */
+export function planDifferences(reference: Element, graph: Element): PlanDifferences {
+  const expected = readPlan(reference);
+  const actual = readPlan(graph);
+  const limit = expected.longestChain ?? Number.POSITIVE_INFINITY;
+  const isStuck = expected.longestChain !== undefined && actual.longestChain === undefined;
+
+  return {
+    missing: without(expected.operations, actual.operations),
+    extra: without(actual.operations, expected.operations),
+    unordered: waitsOnlyIn(expected, actual),
+    deadlock: isStuck ? ["a cycle, or an input that is not in the plan"] : [],
+    slower: (actual.longestChain ?? 0) > limit ? waitsOnlyIn(actual, expected) : [],
+  };
+}
+
+export function isEquivalent({ missing, extra, unordered, deadlock }: PlanDifferences): boolean {
+  return missing.length + extra.length + unordered.length + deadlock.length === 0;
+}
+
+/** A graph's actions by id. */
+export function planSteps(graph: Element): Map<string, PlanStep> {
+  const steps = new Map<string, PlanStep>();
+  for (const synapse of childrenNamed(graph, "synapse")) {
+    const triggers = childrenNamed(childNamed(synapse, "inputs"), "trigger").flatMap(({ children }) => children);
+    const inputs = triggers.map(({ attributes }) => attributes["id"] ?? "");
+    for (const action of childNamed(synapse, "action_set")?.children ?? [])
+      steps.set(action.attributes["id"] ?? "", { action, inputs });
+  }
+  return steps;
+}
+
+/** The steps that can run, each after its inputs. */
+export function inRunningOrder(steps: ReadonlyMap<string, PlanStep>): Map<string, PlanStep> {
+  const ordered = new Map<string, PlanStep>();
+  for (let sizeBefore = -1; ordered.size > sizeBefore; ) {
+    sizeBefore = ordered.size;
+    for (const [id, step] of steps)
+      if (!ordered.has(id) && step.inputs.every((input) => ordered.has(input))) ordered.set(id, step);
+  }
+  return ordered;
+}
+
+function readPlan(graph: Element): Plan {
+  const steps = planSteps(graph);
+  const operations = new Map<string, string>();
+  for (const [id, { action }] of steps) if (action.name !== "pseudo_event") operations.set(id, describe(action));
+
+  const waits = new Map<string, Set<string>>();
+  for (const [id, operation] of operations) {
+    const awaited = waits.get(operation) ?? new Set();
+    const earlier = new Set(steps.get(id)?.inputs);
+    for (const input of earlier) {
+      for (const next of steps.get(input)?.inputs ?? []) earlier.add(next);
+      const other = operations.get(input);
+      if (other !== undefined) awaited.add(other);
+    }
+    waits.set(operation, awaited);
+  }
+
+  const depths = new Map<string, number>();
+  for (const [id, { inputs }] of inRunningOrder(steps))
+    depths.set(id, Number(operations.has(id)) + Math.max(0, ...inputs.map((input) => depths.get(input) ?? 0)));
+  const longestChain = depths.size < steps.size ? undefined : Math.max(0, ...depths.values());
+  return { operations: [...operations.values()], waits, longestChain };
+}
+
+function describe(action: Element): string {
+  const given = childNamed(action, "attributes")?.attributes ?? {};
+  const values: string[] = [];
+  for (const [name, value] of Object.entries(given)) {
+    const isParameter = action.name === "rsc_op" && !/^crm_/i.test(name);
+    if (isParameter || COMPARED_META.has(name)) values.push(`${name}=${value}`);
+    else if (NOTIFY_LIST.test(name)) values.push(`${name}=${sortedNames(value)}`);
+  }
+
+  const { id = "", class: standard, provider = "", type } = childNamed(action, "primitive")?.attributes ?? {};
+  if (id !== "") values.push(`agent=${standard}:${provider}:${type}`);
+  const resource = given["CRM_meta_globally_unique"] === "true" ? id : id.replace(/:\d+$/, "");
+  const { operation, on_node: node } = action.attributes;
+  return `${operation} ${resource || "-"} on ${node} (${values.sort().join(" ")})`;
+}
+
+function sortedNames(list: string): string {
+  return list.replace(/:\d+/g, "").trim().split(/\s+/).sort().join(",");
+}
+
+/** The difference of two multisets. */
+function without(operations: readonly string[], others: readonly string[]): string[] {
+  const counts = new Map<string, number>();
+  for (const operation of others) counts.set(operation, (counts.get(operation) ?? 0) + 1);
+  return operations.filter((operation) => {
+    const count = counts.get(operation) ?? 0;
+    counts.set(operation, count - 1);
+    return count <= 0;
+  });
+}
+
+/** Only operations that both plans have are considered. */
+function waitsOnlyIn(plan: Plan, other: Plan): string[] {
+  const brief = (operation: string) => operation.slice(0, operation.indexOf(" ("));
+  return [...plan.waits].flatMap(([then, awaited]) =>
+    [...awaited]
+      .filter((first) => other.waits.has(first) && other.waits.get(then)?.has(first) === false)
+      .map((first) => `${brief(first)} before ${brief(then)}`),
+  );
+}

@@ -1,0 +1,119 @@
+// The ordering stage: cycles, preferences, fences and the size of the graph.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { test } from "node:test";
+import { deriveChores } from "../../../../../runtime/services/scheduler/chores/chores.ts";
+import { order } from "../../../../../runtime/services/scheduler/order/order.ts";
+import type { Plan, Task } from "../../../../../runtime/services/scheduler/order/plan.ts";
+import { place } from "../../../../../runtime/services/scheduler/place/place.ts";
+import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
+import { deriveSteps } from "../../../../../runtime/services/scheduler/steps/steps.ts";
+import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+
+function planOf(lines: string): Plan {
+  const md5Hex = (text: string) => createHash("md5").update(text).digest("hex");
+  const cluster = readCluster(cibFromLines(lines), { nowEpochSeconds: 2_000_000, md5Hex, skipProbes: true });
+  const placement = place(cluster);
+  const steps = deriveSteps(cluster, placement);
+  return order(cluster, steps, deriveChores(cluster, placement, steps));
+}
+
+function nameOf(task: Task): string {
+  if (task.kind === "role") return `${task.operation} ${task.instance.primitive.id}`;
+  return task.kind === "node" ? `${task.operation} ${task.node.name}` : task.kind;
+}
+
+/** All that the named tasks wait for, directly or not. */
+function awaitedBy(plan: Plan, name: string): readonly string[] {
+  const named = plan.tasks.filter((task) => nameOf(task) === name);
+  assert.notEqual(named.length, 0, `${name} is not planned`);
+
+  const reached = new Set(named);
+  for (const task of reached) {
+    for (const { first } of plan.inputs.get(task) ?? []) reached.add(first);
+  }
+  return [...reached].filter((task) => task.kind !== "barrier" && !named.includes(task)).map(nameOf);
+}
+
+test("a cycle of mandatory constraints is left out with what waits for it, and the fence is kept", () => {
+  const plan = planOf(`
+    nodes n1 n2
+    node n3 unclean
+    primitive device stonith:fence_dummy
+    primitive a
+    primitive b
+    primitive c
+    primitive free
+    order a then b
+    order b then a
+    order b then c`);
+
+  assert.deepEqual(plan.cyclic.map(nameOf).sort(), ["start a", "start b", "start c"]);
+  assert.deepEqual(awaitedBy(plan, "start free"), ["fence n3"]);
+});
+
+test("an optional constraint gives way in a cycle, and the omission is recorded", () => {
+  const plan = planOf(`
+    nodes n1
+    property stonith-enabled=false
+    primitive a
+    primitive b
+    order a then b
+    order b then a kind=Optional`);
+
+  assert.deepEqual(plan.cyclic, []);
+  assert.deepEqual(awaitedBy(plan, "start b"), ["start a"]);
+  assert.deepEqual(
+    plan.omitted.map(({ edge, task }) => [nameOf(edge.first), nameOf(task), edge.rule]),
+    [["start b", "start a", "optional-constraint"]],
+  );
+});
+
+test("two migrations that each wait for the other's capacity both run", () => {
+  const plan = planOf(`
+    node n1 utilization cpu=1
+    node n2 utilization cpu=1
+    property stonith-enabled=false placement-strategy=utilization
+    primitive a allow-migrate=true utilization cpu=1
+    primitive b allow-migrate=true utilization cpu=1
+    location a on n1 -INFINITY
+    location b on n2 -INFINITY
+    ran a start n1
+    ran b start n2`);
+
+  assert.deepEqual(plan.cyclic, []);
+  assert.deepEqual(
+    plan.omitted.map(({ edge }) => edge.rule),
+    ["capacity"],
+  );
+});
+
+test("without concurrent fencing, nodes are fenced one at a time and the coordinator last", () => {
+  const plan = planOf(`
+    nodes n1 n4
+    node n2 unclean
+    node n3 unclean
+    property concurrent-fencing=false
+    primitive device stonith:fence_dummy
+    score terminate n1 true`);
+
+  assert.deepEqual(awaitedBy(plan, "fence n2"), []);
+  assert.deepEqual(awaitedBy(plan, "fence n3"), ["fence n2"]);
+  assert.deepEqual(awaitedBy(plan, "fence n1").toSorted(), ["fence n2", "fence n3"]);
+});
+
+test("two ordered clones are joined by a linear number of edges", () => {
+  const names = Array.from({ length: 32 }, (_, index) => `n${index + 1}`);
+  const plan = planOf(`
+    nodes ${names.join(" ")}
+    property stonith-enabled=false
+    primitive a
+    primitive b
+    clone as of a
+    clone bs of b
+    order as then bs`);
+
+  assert.equal(awaitedBy(plan, "start b").length, names.length);
+  assert.equal([...plan.inputs.values()].flat().length, 2 * names.length);
+});

@@ -1,0 +1,98 @@
+// The accidents of Pacemaker that are kept: each leaves a cluster undisturbed, and gives its warning.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulate } from "../../../../../runtime/compat/simulate/report.ts";
+import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
+import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
+import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+
+const NOW = 2_000_000;
+
+/** `lines` are separated by semicolons. */
+function cibOf(lines: string): Element {
+  return cibFromLines(`property stonith-enabled=false; ${lines}`.replaceAll(";", "\n"));
+}
+
+/** The cluster at rest, and then with further configuration. */
+function settled(lines: string, added: string): Element {
+  let cib = cibOf(lines);
+  for (let round = 0; round < 3; round += 1) {
+    cib = simulate(cib, { clockEpochSeconds: NOW, md5Hex, plan: true, run: true }).after ?? assert.fail();
+  }
+  const configuration = cibOf(`${lines}; ${added}`).children.filter(({ name }) => name === "configuration");
+  return { ...cib, children: [...configuration, ...cib.children.filter(({ name }) => name === "status")] };
+}
+
+function outcome(cib: Element): { changes: string[]; codes: string[] } {
+  const { graph, problems } = schedule(cib, { nowEpochSeconds: NOW, md5Hex });
+  const changes = graph.synapses
+    .map(({ action }) => action)
+    .filter(({ kind, operation }) => kind !== "pseudo" && /^(start|stop|promote|demote|migrate_to)$/.test(operation))
+    .map(({ operation, node }) => `${operation} ${node}`);
+  return { changes, codes: problems.map(({ code }) => code) };
+}
+
+const BUNDLE = "primitive db; bundle b of db image=i replicas=1 network control-port=3121";
+const PROMOTED_BUNDLE =
+  "primitive db; bundle b of db image=i replicas=1 promoted-max=1 meta promotable=true network control-port=3121; score master-db b-0 5";
+const CLONES = "primitive lvm; clone lvms of lvm; primitive fs; clone fss of fs interleave=true";
+const PROMOTABLE =
+  "primitive lvm; clone lvms of lvm; location lvms on n1 -INFINITY; primitive db; clone dbs of db promotable=true; score master-db n1 10; score master-db n2 5";
+const WITH_ANY_COPY = "colocate dbs with lvms INFINITY rsc-role=Promoted";
+const GROUP = "primitive ip; primitive web; group g of ip web";
+
+const ACCIDENTS: Record<string, () => Element> = {
+  "anti-colocation-ineffective": () =>
+    settled(
+      `nodes n1 n2; ${CLONES} clone-max=1; location fss on n2 100; ran fs start n1 0; resource-default resource-stickiness=1000`,
+      "colocate fss with lvms -INFINITY",
+    ),
+  "bundle-ignores-dependent": () =>
+    settled(
+      `nodes n1 n2; ${BUNDLE}; primitive ip; primitive web; colocate ip with b INFINITY; colocate web with b INFINITY`,
+      "location web on n2 50",
+    ),
+  "bundle-primitive-named": () => settled(`nodes n1 n2; ${BUNDLE}`, "location db on n1 -INFINITY"),
+  "colocation-never-demotes": () => settled(`nodes n1 n2; ${PROMOTABLE}`, WITH_ANY_COPY),
+  "colocation-within-group": () =>
+    cibOf(`nodes n1 n2; ${GROUP}; colocate ip with web -100; ran ip start n2 0; ran web start n1 0`),
+  "constraint-ignored": () => cibOf("nodes n1; primitive db target-role=Stopped; clone dbs of db; location db on n1 5"),
+  "exclusive-discovery-ignored": () =>
+    settled(`nodes n1 n2; ${GROUP}`, "location web on n2 0 resource-discovery=exclusive"),
+  "interleave-leaves-stopped": () =>
+    settled(
+      `nodes n1 n2; ${CLONES}; primitive ip; location ip on n1 10; colocate fss with lvms INFINITY; colocate fss with ip INFINITY`,
+      "",
+    ),
+  "loss-policy-ineffective": () =>
+    settled(`nodes n1; ${PROMOTED_BUNDLE}`, "needs b ticket site rsc-role=Promoted loss-policy=demote"),
+  "shutdown-lock-blocks-recovery": () =>
+    cibOf("nodes n1; node n2 unclean; property shutdown-lock=true; primitive db; ran db start n2 0"),
+  "stickiness-negative": () => cibOf("nodes n1 n2; primitive db resource-stickiness=-10; ran db start n1 0"),
+};
+
+for (const [code, cibFor] of Object.entries(ACCIDENTS)) {
+  test(`${code} is reported, and nothing changes`, () => {
+    assert.deepEqual(outcome(cibFor()), { changes: [], codes: [code] });
+  });
+}
+
+test("a range that is too short for a bundle's replicas is reported", () => {
+  const cib = cibOf("nodes n1; bundle b image=i replicas=3 network ip-range-start=255.255.255.254");
+  assert.ok(outcome(cib).codes.includes("bundle-range-short"));
+});
+
+test("a colocation that never demotes still decides a new promotion", () => {
+  const { changes } = outcome(cibOf(`nodes n1 n2; ${PROMOTABLE}; ${WITH_ANY_COPY}`));
+  assert.deepEqual(
+    changes.filter((change) => change.startsWith("promote")),
+    ["promote n2"],
+  );
+});
+
+test("a group whose members are colocated with each other is not split anew", () => {
+  const { changes } = outcome(cibOf(`nodes n1 n2; ${GROUP}; colocate ip with web -100`));
+  assert.deepEqual(changes, ["start n1", "start n1"]);
+});

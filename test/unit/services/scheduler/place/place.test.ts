@@ -1,0 +1,74 @@
+// The rules of placement that the golden plans do not show: ties, the look-ahead, cycles, and long chains.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
+import { place } from "../../../../../runtime/services/scheduler/place/place.ts";
+import type { Assignment } from "../../../../../runtime/services/scheduler/place/placement.ts";
+import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
+import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+
+function placed(lines: readonly string[], elsewhere: Record<string, number> = {}): (id: string) => Assignment {
+  const cib = cibFromLines(["property stonith-enabled=false", ...lines].join("\n"));
+  const cluster = readCluster(cib, { nowEpochSeconds: 2_000_000, md5Hex, elsewhere });
+  const { assignments } = place(cluster);
+  return (id) => assignments[cluster.instances.findIndex((instance) => instance.id === id)] ?? assert.fail(id);
+}
+
+test("resources that the CIB omits count as load", () => {
+  const { node, why } = placed(["nodes n1 n2", "primitive web"], { n1: 3 })("web");
+  assert.equal(node?.name, "n2");
+  assert.equal(why.kind === "tie" && why.rule, "load");
+});
+
+test("the last tie-break compares names as text", () => {
+  assert.equal(placed(["nodes n9 n10", "primitive web"])("web").node?.name, "n10");
+});
+
+test("a primary avoids a node that its dependent cannot use, unless none would remain", () => {
+  const pair = ["nodes n1 n2", "primitive db", "primitive ip", "colocate ip with db INFINITY"];
+  const banned = [...pair, "location ip on n1 -INFINITY"];
+  assert.equal(placed(banned)("db").node?.name, "n2");
+
+  const cornered = placed([...banned, "location db on n2 -INFINITY"]);
+  assert.equal(cornered("db").node?.name, "n1");
+  assert.equal(cornered("ip").node, undefined);
+});
+
+test("the promoted role leaves a node of infinite preference for its dependent's sake", () => {
+  const assignmentOf = placed([
+    "nodes n1 n2",
+    "primitive db ocf:pacemaker:Stateful",
+    "clone dbs of db promotable=true",
+    "primitive ip",
+    "score master-db n1 10",
+    "score master-db n2 10",
+    "location dbs on n1 INFINITY",
+    "location ip on n1 -INFINITY",
+    "colocate ip with dbs INFINITY with-rsc-role=Promoted",
+  ]);
+  assert.equal(assignmentOf("ip").node?.name, "n2");
+});
+
+test("in a cycle of mandatory colocations, nothing starts without its primary", () => {
+  const assignmentOf = placed([
+    "nodes n1 n2",
+    "primitive a target-role=Stopped",
+    "primitive b",
+    "colocate a with b INFINITY",
+    "colocate b with a INFINITY",
+  ]);
+  assert.equal(assignmentOf("b").node, undefined);
+});
+
+test("a chain of ten thousand colocations is placed on one node", () => {
+  const ids = Array.from({ length: 10_000 }, (_, index) => `r${index}`);
+  const assignmentOf = placed([
+    "nodes n1 n2",
+    ...ids.map((id) => `primitive ${id}`),
+    ...ids.slice(1).map((id, index) => `colocate r${index} with ${id} INFINITY`),
+    "location r0 on n1 -INFINITY",
+  ]);
+  assert.equal(assignmentOf("r9999").node?.name, "n2");
+  assert.equal(assignmentOf("r0").node?.name, "n2");
+});

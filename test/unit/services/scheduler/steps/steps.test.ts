@@ -1,0 +1,205 @@
+// The rules of steps that the golden plans do not show: safety beyond the reference, premises, and long chains.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
+import { place } from "../../../../../runtime/services/scheduler/place/place.ts";
+import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
+import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
+import type { Premise, RoleStep } from "../../../../../runtime/services/scheduler/steps/step.ts";
+import { deriveSteps } from "../../../../../runtime/services/scheduler/steps/steps.ts";
+import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+
+function stepsOf(...lines: readonly string[]): RoleStep[] {
+  const cluster = readCluster(cibFromLines(lines.join("\n")), { nowEpochSeconds: 2_000_000, md5Hex });
+  return deriveSteps(cluster, place(cluster)).paths.flatMap(({ steps }) => steps);
+}
+
+function textOf({ operation, instance, node, blocked }: RoleStep): string {
+  return `${operation} ${instance.primitive.id} ${node.name}${blocked === undefined ? "" : " blocked"}`;
+}
+
+function rootOf(premise: Premise | undefined): Premise | undefined {
+  let root = premise;
+  while (root?.kind === "derived") root = root.premise;
+  return root;
+}
+
+const UNFENCED = ["nodes n1 n2", "property stonith-enabled=false", "resource-default resource-stickiness=100"];
+const DATABASE = ["primitive db ocf:pacemaker:Stateful", "clone dbs of db promotable=true"];
+
+test("a promotion is blocked while the old primary cannot be demoted", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    ...DATABASE,
+    "primitive app",
+    "order dbs then app first-action=promote then-action=start",
+    "location dbs on n1 -INFINITY role=Promoted",
+    "score master-db n2 5",
+    "ran db promote n1 0",
+    "ran db start n2 0",
+    "ran app start n1 0",
+    "ran app stop n1 1",
+  );
+
+  assert.deepEqual(steps.map(textOf).sort(), ["demote db n1 blocked", "promote db n2 blocked"]);
+  assert.equal(rootOf(steps.find(({ operation }) => operation === "promote")?.blocked)?.kind, "frozen");
+});
+
+test("a primary that restarts with its prerequisite is promoted again", () => {
+  const steps = stepsOf(
+    "nodes n1",
+    "property stonith-enabled=false",
+    "primitive disk",
+    ...DATABASE,
+    "order disk then dbs",
+    "score master-db n1 5",
+    "ran db promote n1 0",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["start disk n1", "demote db n1", "stop db n1", "start db n1", "promote db n1"]);
+});
+
+test("a group is not stopped under a dependent whose stop has failed", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive disk",
+    "group storage of disk target-role=Stopped",
+    "primitive app",
+    "order storage then app",
+    "ran disk start n1 0",
+    "ran app start n1 0",
+    "ran app stop n1 1",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["stop disk n1 blocked"]);
+});
+
+test("a group does not migrate live while its prerequisite is down", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive disk",
+    "primitive vm allow-migrate=true",
+    "group machines of vm",
+    "order disk then machines",
+    "location disk on n2 INFINITY",
+    "location machines on n2 INFINITY",
+    "ran disk start n1 0",
+    "ran vm start n1 0",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["stop disk n1", "start disk n2", "stop vm n1", "start vm n2"]);
+});
+
+test("a failure restarts a long chain, and stays the root of each premise", () => {
+  const ids = Array.from({ length: 1000 }, (_, position) => `r${position}`);
+  const steps = stepsOf(
+    ...UNFENCED,
+    ...ids.flatMap((id) => [`primitive ${id}`, `ran ${id} start n1 0`]),
+    ...ids.slice(1).map((id, position) => `order r${position} then ${id}`),
+    "ran r0 monitor n1 1 10",
+  );
+
+  assert.equal(steps.length, 2 * ids.length);
+  assert.equal(rootOf(steps.at(-1)?.why)?.kind, "failure");
+});
+
+test("an order of stops does not make one resource need the other", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive app",
+    "primitive disk target-role=Stopped",
+    "order app then disk first-action=stop then-action=stop",
+    "ran app start n1 0",
+  );
+
+  assert.deepEqual(steps, []);
+});
+
+test("loss-policy=fence for the Unpromoted role leaves running instances alone", () => {
+  const steps = stepsOf(
+    "nodes n1",
+    "primitive power stonith:fence_dummy",
+    ...DATABASE,
+    "ticket site revoked",
+    "needs dbs ticket site loss-policy=fence rsc-role=Unpromoted",
+    "ran power start n1 0",
+    "ran db start n1 0",
+  );
+
+  assert.deepEqual(steps, []);
+});
+
+test("nothing new starts beside a primary that is frozen without its ticket", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive db",
+    "primitive app",
+    "colocate app with db INFINITY",
+    "ticket site revoked",
+    "needs db ticket site loss-policy=freeze",
+    "ran db start n1 0",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["start app n1 blocked"]);
+});
+
+test("a primary that is blocked by a failure keeps its dependent, and still repels", () => {
+  const blocked = ["primitive a op monitor interval=10s on-fail=block", "ran a start n1 0", "ran a monitor n1 7 10"];
+  const lines = [...UNFENCED, ...blocked, "primitive b", "location b on n1 10"];
+  assert.deepEqual(stepsOf(...lines, "colocate b with a INFINITY", "ran b start n1 0"), []);
+  assert.deepEqual(stepsOf(...lines, "colocate b with a -INFINITY").map(textOf), ["start b n2"]);
+});
+
+const PRIMARY_ON_CACHE = [
+  ...UNFENCED,
+  "primitive cache",
+  "clone caches of cache",
+  "primitive db ocf:pacemaker:Stateful",
+  "clone dbs of db promotable=true interleave=true",
+  "order caches then dbs then-action=promote",
+  "location caches on n1 -INFINITY",
+  "score master-db n1 10",
+  "ran cache start n1 0",
+  "ran cache start n2 0",
+  "ran db promote n1 0",
+  "ran db start n2 0",
+];
+
+function reasonsOf(...lines: readonly string[]): Record<string, string | undefined> {
+  const { summary } = schedule(cibFromLines(lines.join("\n")), { nowEpochSeconds: 2_000_000, md5Hex });
+  return Object.fromEntries(summary.map(({ subject, reason }) => [subject, reason]));
+}
+
+test("a primary stops with the interleaved peer that its promotion needs", () => {
+  assert.deepEqual(
+    stepsOf(...PRIMARY_ON_CACHE)
+      .map(textOf)
+      .filter((text) => !text.endsWith("blocked")),
+    ["stop cache n1", "demote db n1", "stop db n1"],
+  );
+  assert.equal(reasonsOf(...PRIMARY_ON_CACHE)["db:0"], "due to caches being stopped on n1");
+});
+
+test("the summary names a stopped prerequisite as the constraint does", () => {
+  const disabled = ["primitive cache", "clone caches of cache target-role=Stopped"];
+  const reasons = reasonsOf(...UNFENCED, ...disabled, "primitive web", "order caches then web", "ran web start n1 0");
+  assert.equal(reasons["web"], "due to caches being stopped");
+});
+
+test("what follows an unmanaged primary stays while that has failed, and stops once it is gone", () => {
+  const after = (result: number) =>
+    stepsOf(
+      ...UNFENCED,
+      "primitive db ocf:pacemaker:Stateful",
+      "clone dbs of db promotable=true is-managed=false",
+      "primitive app",
+      "colocate app with dbs INFINITY with-rsc-role=Promoted",
+      "score master-db n1 10",
+      "ran db promote n1 0",
+      "ran app start n1 0",
+      `ran db monitor n1 ${result} 10`,
+    ).map(textOf);
+
+  assert.deepEqual([1, 9, 7].map(after), [[], [], ["stop app n1"]]);
+});
