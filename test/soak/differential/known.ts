@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { formatCall, variablesOf } from "./facts.ts";
-import { withLostNotifications } from "./races.ts";
+import { withLostNotifications, withoutAbandonedDemotions } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import type { Sequence } from "./sequence.ts";
 
@@ -103,6 +103,10 @@ export function expectationsOf({ observations }: Recording, { steps }: Sequence)
     } else if (isCleanup && withoutRestartsBeforeMoves(calls).length < calls.length) {
       calls = withoutRestartsBeforeMoves(calls);
       classes.push("no restart during a cleanup");
+    }
+    if (withoutAbandonedDemotions(calls).length < calls.length) {
+      calls = withoutAbandonedDemotions(calls);
+      classes.push("restart abandoned for a reload");
     }
     const completed = withLostNotifications(calls, coordinatorIn(observations[index - 1]));
     if (completed.length > calls.length) classes.push("notifications lost with the coordinator");

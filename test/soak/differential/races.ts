@@ -147,6 +147,15 @@ function isGroupReplanned({ fact, pacemaker, systole }: Difference, { calls }: O
   return fact.includes(" in pre-start ") || /_notify_(start|active|inactive)_\w+ in (post-)?start /.test(fact);
 }
 
+/** Pacemaker plans a restart and announces its demotion, then plans again and only reloads. */
+export function withoutAbandonedDemotions(calls: readonly Call[]): readonly Call[] {
+  const does = (resource: string, action: string) =>
+    calls.some((call) => call.resource === resource && call.action === action);
+  const isAbandoned = (call: Call) =>
+    formatCall(call) === "pre-demote" && does(call.resource, "reload-agent") && !does(call.resource, "demote");
+  return calls.filter((call) => !isAbandoned(call));
+}
+
 /** The class that explains a difference. `before` is Pacemaker's previous step, and `isRestartDue` is true after a change of a parameter that cannot be reloaded. */
 export function raceFor(
   difference: Difference,

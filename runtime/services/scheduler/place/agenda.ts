@@ -74,8 +74,20 @@ export function servicesByPrecedence(board: Board): Service[] {
   if (definitions.properties.placement === "default") return byPriority;
 
   const nodes = nodesByPrecedence(board);
-  const claims = byPriority.map((service) => claimOf(board, service, nodes));
+  const preferences = withoutCloneTickets(board);
+  const claims = byPriority.map((service) => claimOf(preferences, service, nodes));
   return claims.sort(compareClaims).map(({ service }) => service);
+}
+
+/** A withheld ticket stops a clone's instances, but the clone's preferences still rank it and its dependents. */
+function withoutCloneTickets(board: Board): Board {
+  const { nodes, services } = board.cluster;
+  const sheets = new Map(board.sheets);
+  for (const clone of services.filter(({ definition }) => definition.kind === "clone")) {
+    const terms = sheetFor(board, clone).terms.filter(({ why }) => why.kind !== "ticket");
+    sheets.set(clone, sheetOf(nodes, terms));
+  }
+  return { ...board, sheets };
 }
 
 /** The order in which claims are compared: that in which the nodes would be filled. */

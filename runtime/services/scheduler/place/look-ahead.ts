@@ -7,7 +7,7 @@ import type { Bond } from "./bonds.ts";
 import { siteOf } from "./nodes.ts";
 import type { Term } from "./placement.ts";
 import { leadOf, type Party } from "./rows.ts";
-import { add, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
+import { add, copyOf, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** Paths through a dense net of bonds multiply, so a look-ahead counts a dependent at most this often. */
 const MAX_VISITS = 8;
@@ -75,9 +75,7 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
 
     visits.set(dependent, count + 1);
     path.push(dependent);
-    const standsForGroup =
-      bond.adopted || (bond.why.kind === "colocation" && bond.why.colocation.dependent.definition.kind === "group");
-    const term = preferenceTerm(board, bond, weight, makesWay && !standsForGroup);
+    const term = preferenceTerm(board, bond, weight, weight < 0 && makesWay && mayClaimNode(board, bond));
     if (!leavesNode(board, sheet, term, lowest)) continue;
     add(sheet, term);
     if (bond.adopted) continue;
@@ -96,12 +94,26 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
   }
 }
 
+/** A group has a claim to its last node only if the locations of the group as a whole leave it no other. */
+function mayClaimNode(board: Board, { adopted, dependent, why }: Bond): boolean {
+  if (adopted) return false;
+  if (why.kind !== "colocation" || why.colocation.dependent.definition.kind !== "group") return true;
+
+  const { terms } = sheetFor(board, dependent);
+  const locations = terms.filter(({ why }) => why.kind === "location" && why.location.subject.whole);
+  return hasSingleNode(sheetOf(board.cluster.nodes, locations));
+}
+
+function hasSingleNode({ totals }: Sheet): boolean {
+  return totals.filter((total) => total >= 0).length === 1;
+}
+
 /** The dependent's scores, scaled by a weight. */
 export function preferenceTerm(board: Board, bond: Bond, weight: number, makesWay = false): Term {
   const { dependent, attribute, why } = bond;
   const sheet = sheetFor(board, dependent);
   // That a rival cannot run on a node is a reason to go there only if the rival has a single node left.
-  const heedsAversion = weight >= 0 || (makesWay && sheet.totals.filter((total) => total >= 0).length === 1);
+  const heedsAversion = weight >= 0 || (makesWay && hasSingleNode(sheet));
 
   const scores = bestBySite(board, sheet, attribute);
   for (let index = 0; index < scores.length; index += 1) {

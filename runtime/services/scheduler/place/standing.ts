@@ -190,7 +190,7 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
     if (hasReachedThreshold(fact, migrationThreshold)) {
       exclude(sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
     }
-    if (fact.excludes !== undefined) {
+    if (fact.excludes !== undefined && !hasRecoveredInPlace(instance, fact)) {
       const everywhere = fact.excludes.scope === "cluster";
       const why: Source = { kind: "excluding-failure", instance, fact };
       exclude(
@@ -205,6 +205,11 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
       );
     }
   }
+}
+
+/** A replica's content has no other node to go to. If it runs well again, stopping it for the failure gains nothing. */
+function hasRecoveredInPlace(instance: Instance, fact: Fact): boolean {
+  return isContent(instance) && fact.failed === undefined && instance.active.includes(fact);
 }
 
 function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: number): boolean {

@@ -4,7 +4,7 @@ import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts"
 import type { Cluster } from "../compile/cluster.ts";
 import { bannedNodes, brokenColocations, brokenOrderings, overcommitments } from "./constraints.ts";
 import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
-import { Course, changesRole, isFence } from "./course.ts";
+import { type Change, Course, changesRole, isFence } from "./course.ts";
 import type { Check, CheckName } from "./objection.ts";
 import {
   isWithheld,
@@ -92,7 +92,8 @@ function violationsIn(course: Course, essential: ReadonlySet<number>): Violation
   const objections = new Map<number, Omit<Violation, "action">>();
   for (const [check, objectionsOf] of CHECKS) {
     for (const { change, text } of objectionsOf(course)) {
-      if (!essential.has(change.id) && !objections.has(change.id)) objections.set(change.id, { check, text });
+      const { id } = beginningOf(change);
+      if (!essential.has(id) && !objections.has(id)) objections.set(id, { check, text });
     }
   }
   if (objections.size === 0) return [];
@@ -100,6 +101,12 @@ function violationsIn(course: Course, essential: ReadonlySet<number>): Violation
     const objection = objections.get(action.id);
     return objection === undefined ? [] : { ...objection, action };
   });
+}
+
+/** A migration that must not arrive must not leave either. */
+function beginningOf(change: Change): Change {
+  if (change.operation !== "migrate_from") return change;
+  return change.unit.changes.find(({ operation }) => operation === "migrate_to") ?? change;
 }
 
 /** The offending actions and all that waits for them, up to an essential action. */

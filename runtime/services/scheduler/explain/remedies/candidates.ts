@@ -60,7 +60,6 @@ export function candidatesFor(
       2,
       beside.flatMap((each) => preference(cib, each, node, false)),
     ),
-    ...withWeight(2, beside.flatMap(promotedRole)),
     ...withWeight(2, tickets(cib, neighbours)),
     ...withWeight(
       2,
@@ -73,6 +72,10 @@ export function candidatesFor(
     ...withWeight(
       2,
       neighbours.flatMap((each) => unblock(cib, each)),
+    ),
+    ...withWeight(
+      2,
+      beside.flatMap((each) => (isPromotable(cib, each.id) ? promotedRole(each) : [])),
     ),
     ...withWeight(2, failStandby(neighbours, node, state)),
     ...withWeight(2, joining(node, state)),

@@ -96,3 +96,56 @@ test("a group whose members are colocated with each other is not split anew", ()
   const { changes } = outcome(cibOf(`nodes n1 n2; ${GROUP}; colocate ip with web -100`));
   assert.deepEqual(changes, ["start n1", "start n1"]);
 });
+
+test("a primary does not leave its node for a repelled group that has no other", () => {
+  const running = "ran db start n2 0; ran ip start n2 0; ran web start n2 0";
+  const constraints = "location g on n1 -100; colocate g with db -100";
+  const cib = cibOf(
+    `nodes n1 n2; resource-default resource-stickiness=1; primitive db; ${GROUP}; ${constraints}; ${running}`,
+  );
+  assert.deepEqual(outcome(cib).changes, []);
+});
+
+test("a dependent's preference does not start a cloned group whose scores are all negative", () => {
+  const constraints = "location gs on n1 -100; location db on n1 1000; colocate db with gs INFINITY";
+  assert.deepEqual(outcome(cibOf(`nodes n1; ${GROUP}; clone gs of g; primitive db; ${constraints}`)).changes, []);
+});
+
+test("a replica's content that runs again after a failure that excludes its node is not stopped", () => {
+  const withFailure = (element: Element): Element => {
+    const children = element.children.map(withFailure);
+    const start = children.find(({ attributes }) => attributes.operation_key === "db_start_0");
+    if (start === undefined) return { ...element, children };
+
+    const key = "1:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    const attributes = {
+      ...start.attributes,
+      id: "db_last_failure_0",
+      operation: "monitor",
+      operation_key: "db_monitor_10000",
+      interval: "10000",
+      "call-id": "1",
+      "rc-code": "5",
+      "transition-key": key,
+      "transition-magic": `0:5;${key}`,
+    };
+    const restart = { ...start, attributes: { ...start.attributes, "call-id": "2" } };
+    return { ...element, children: [restart, { ...start, attributes }] };
+  };
+  assert.deepEqual(outcome(withFailure(settled(`nodes n1; ${BUNDLE}`, ""))).changes, []);
+});
+
+test("a clone without its ticket still gives its dependent precedence", () => {
+  const clone =
+    "primitive db; clone dbs of db promotable=true; location dbs on n2 200; needs dbs ticket site loss-policy=stop";
+  const reader = "primitive web; colocate web with dbs 2000 with-rsc-role=Unpromoted; ran web start n1 0";
+  const cib = cibOf(
+    `nodes n1 n2; property placement-strategy=balanced; primitive ip; ran ip start n1 0; ${clone}; ${reader}`,
+  );
+  const { graph } = schedule(cib, { nowEpochSeconds: NOW, md5Hex });
+  const stops = graph.synapses.filter(({ action }) => action.kind !== "pseudo" && action.operation === "stop");
+  assert.deepEqual(
+    stops.map(({ action }) => action.operationKey),
+    ["ip_stop_0"],
+  );
+});

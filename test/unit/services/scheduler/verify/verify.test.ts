@@ -30,11 +30,11 @@ function planned(lines: string, { forgets = [], edits = (synapses) => [...synaps
   const placement = place(cluster);
   const steps = deriveSteps(cluster, placement);
   const whole = order(cluster, steps, deriveChores(cluster, placement, steps));
-  const tasks = new Map(
-    [...whole.tasks].map(([task, edges]) => [task, edges.filter(({ rule }) => !forgets.includes(rule))]),
+  const inputs = new Map(
+    [...whole.inputs].map(([task, edges]) => [task, edges.filter(({ rule }) => !forgets.includes(rule))]),
   );
-  const graph = graphOf(cluster, placement, steps, { ...whole, tasks });
-  return { tasks, graph: { ...graph, synapses: edits(graph.synapses) } };
+  const graph = graphOf(cluster, placement, steps, { ...whole, inputs });
+  return { tasks: whole.tasks, graph: { ...graph, synapses: edits(graph.synapses) } };
 }
 
 function verdictOn(lines: string, bug: Bug) {
@@ -115,6 +115,11 @@ const BUGS: Record<string, readonly [lines: string, bug: Bug, violation: string]
     "ticket: start web n1",
   ],
   "a start on a banned node": [WEB, { overlooks: "location web on n1 -INFINITY" }, "location: start web n1"],
+  "a migration to a banned node, from its beginning": [
+    MOVING.replace("primitive web", "primitive web allow-migrate=true"),
+    { overlooks: "location web on n2 -INFINITY" },
+    "location: migrate_to web n1",
+  ],
   "a start apart from the primary": [PAIR, { overlooks: "colocate b with a INFINITY" }, "colocation: start b n2"],
   "a start beside a rival": [
     `${PAIR}\nlocation b on n1 100`,
@@ -164,7 +169,7 @@ test("what waits for an unsafe action is dropped with it, and reported", () => {
   const verdict = verdictOn(lines, { overlooks: "location a on n1 -INFINITY" });
   assert.deepEqual(operationsOf(verdict.graph), ["start c n1"]);
 
-  const { problems, dropped } = reportViolations(verdict, verdict.tasks.keys());
+  const { problems, dropped } = reportViolations(verdict, verdict.tasks);
   assert.deepEqual(
     problems.map(({ code, severity, element }) => [code, severity, element]),
     [["plan-unsafe", "error", "a"]],
