@@ -21,7 +21,9 @@ export function orderMigrations(context: Context, precedences: readonly Preceden
     if (sameNode === true) {
       for (const departure of departures) {
         const onTarget = stepsIn(first, firstVerb).filter((step) => step.node === departure.migration?.target);
-        draft.link(onTarget, [departure], "before-arrival");
+        // Only a rival that migrates too may still be there: neither could leave first if the two swap their nodes.
+        const rivalMigrates = onTarget.some((step) => step.migration !== undefined);
+        draft.link(onTarget, [departure], rivalMigrates ? "before-arrival" : "anti-colocation");
       }
       continue;
     }

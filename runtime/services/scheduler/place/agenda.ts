@@ -3,11 +3,11 @@
 import { flat, flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
-import { advise, type Board, closureOf, sheetFor } from "./board.ts";
+import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { compareCapacity } from "./capacity.ts";
 import { compareText, ranked } from "./lists.ts";
-import { influencesOn, preferenceTerm, primaryPreferences } from "./look-ahead.ts";
+import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
@@ -117,8 +117,9 @@ function claimOf(board: Board, service: Service, nodes: readonly Node[]): Claim 
   // That a fence device needs a member is no preference, and must not put it last.
   const preferences = sheetFor(board, party).terms;
   const sheet = sheetOf(board.cluster.nodes, preferences);
+  // Members without influence count too: the claim orders the services, and chooses no node.
   const memberBonds = partiesOf(service).flatMap((member) =>
-    influencesOn(board, member).filter(({ why }) => why.kind === "group"),
+    bondsAt(board.bonds.byPrimary, member).filter(({ why }) => why.kind === "group"),
   );
   for (const bond of memberBonds) advise(board, sheet, preferenceTerm(board, bond, 1));
   addPrimaries(board, sheet, party);

@@ -72,7 +72,7 @@ export function bondTerm(
 }
 
 /** A primary on the `excepted` node does not count. */
-export function follow(board: Board, sheet: Sheet, bond: Bond, excepted?: Node): void {
+export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond, excepted?: Node): void {
   const primaries = concernsNodes(bond) ? primaryNodes(board, bond)?.filter((node) => node !== excepted) : undefined;
   if (primaries === undefined) return;
 
@@ -84,7 +84,7 @@ export function follow(board: Board, sheet: Sheet, bond: Bond, excepted?: Node):
 
   // Each row of the primary advises separately. One that is stopped counts against every node.
   // Advice that would leave no node is dropped, so a repelled instance hears last of the node that it is on.
-  const current = bond.score < 0 && "row" in bond.dependent ? currentNodeOf(bond.dependent) : undefined;
+  const current = bond.score < 0 ? currentNodeOf(follower) : undefined;
   const advisers = ranked(primaries, (node) => [Number(node !== current)]);
   for (const node of advisers) advise(board, sheet, bondTerm(board, bond, [node], [bond.score, 0]));
   if (bond.score < 0 || namesRole(bond)) return;

@@ -59,7 +59,7 @@ function startsAlone(board: Board, bond: Bond): boolean {
   const node = nodeOf(board, dependent);
   if (node === undefined || node === currentNodeOf(dependent)) return false;
   const trial = sheetOf(board.cluster.nodes, []);
-  follow(board, trial, bond);
+  follow(board, trial, dependent, bond);
   return totalOn(trial, node) < 0;
 }
 
@@ -72,7 +72,7 @@ function bind(board: Board, bond: Bond): void {
   for (const follower of followers) {
     const tolerated = toleratedNode(board, follower, bond);
     if (tolerated !== undefined) board.tolerated.add(bond);
-    follow(board, sheetFor(board, follower), bond, tolerated);
+    follow(board, sheetFor(board, follower), follower, bond, tolerated);
   }
 }
 

@@ -159,7 +159,7 @@ function followersOf(lead: Instance): Instance[] {
 function followRow(board: Board, instance: Instance): void {
   for (const bond of board.bonds.byDependent.get(instance) ?? []) {
     const isInternal = "row" in bond.primary && bond.primary.row === instance.row;
-    if (isInternal && isMandatory(bond.score)) follow(board, sheetFor(board, instance), bond);
+    if (isInternal && isMandatory(bond.score)) follow(board, sheetFor(board, instance), instance, bond);
   }
 }
 

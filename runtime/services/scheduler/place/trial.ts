@@ -25,7 +25,7 @@ export function weigh(board: Board, instance: Instance, limits: readonly Term[])
 
   for (const bond of bonds.filter(({ score }) => !isMandatory(score))) {
     if (isPairing(bond)) pair(board, sheet, instance, bond);
-    else follow(board, sheet, bond);
+    else follow(board, sheet, instance, bond);
   }
   if (heedsDependents) consult(board, sheet, instance, "advisory");
   return sheet;

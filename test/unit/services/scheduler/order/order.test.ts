@@ -117,3 +117,18 @@ test("two ordered clones are joined by a linear number of edges", () => {
   assert.equal(awaitedBy(plan, "start b").length, names.length);
   assert.equal([...plan.inputs.values()].flat().length, 2 * names.length);
 });
+
+test("a migration waits for its rival to leave the target, even against an optional ordering", () => {
+  const plan = planOf(`
+    nodes n1 n2
+    property stonith-enabled=false
+    primitive db
+    primitive vm allow-migrate=true
+    colocate vm with db -INFINITY
+    order db then vm kind=Optional
+    location db on n2 100
+    ran db start n1 0
+    ran vm start n2 0`);
+
+  assert.ok(awaitedBy(plan, "migrate_to vm").includes("stop db"));
+});

@@ -72,3 +72,34 @@ test("a chain of ten thousand colocations is placed on one node", () => {
   assert.equal(assignmentOf("r9999").node?.name, "n2");
   assert.equal(assignmentOf("r0").node?.name, "n2");
 });
+
+test("a group's member that is not critical still counts in the order of claims to capacity", () => {
+  const assignmentOf = placed([
+    "node n1 offline utilization cpu=4",
+    "node n2 utilization cpu=2",
+    "property placement-strategy=balanced",
+    "primitive ip",
+    "primitive nfs critical=false utilization cpu=1",
+    "group share of ip nfs",
+    "primitive vm utilization cpu=2",
+    "ran ip start n2 0",
+    "ran vm start n2 0",
+  ]);
+  assert.equal(assignmentOf("vm").node?.name, "n2");
+  assert.equal(assignmentOf("nfs").node, undefined);
+});
+
+test("a copy that is advised against every node stays where it is", () => {
+  const assignmentOf = placed([
+    "nodes n1 n2",
+    "primitive proxy",
+    "clone proxies of proxy",
+    "primitive web",
+    "clone webs of web clone-max=1",
+    "colocate webs with proxies -100",
+    "ran proxy start n1 0",
+    "ran proxy start n2 0",
+    "ran web start n1 0",
+  ]);
+  assert.equal(assignmentOf("web:0").node?.name, "n1");
+});
