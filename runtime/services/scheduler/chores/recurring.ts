@@ -1,4 +1,4 @@
-// Recurring operations: each runs where its instance has the operation's role, and begins anew when the instance does.
+// Recurring operations: each runs where its instance has the operation's role, and begins again when the instance does.
 
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import { OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../executor/ocf.ts";

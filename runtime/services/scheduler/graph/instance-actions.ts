@@ -115,7 +115,7 @@ export class InstanceActions {
     return attributes;
   }
 
-  /** A key that is built anew each time is slow to store under. */
+  /** A key that is rebuilt each time is slow to store under. */
   #metaName(name: string): string {
     const key = this.#metaNames.get(name) ?? metaName(name);
     this.#metaNames.set(name, key);

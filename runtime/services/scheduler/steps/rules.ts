@@ -51,11 +51,11 @@ export const INSTANCE_RULES: readonly InstanceRule[] = [
   { name: "not-stopped",          when: ["no stop", "stop"],           gives: "no start" },
   { name: "not-started",          when: ["no start"],                  gives: "no promote" },
 
-  // A step that may not be taken anew is blocked once it is needed.
-  { name: "needed-anew",          when: ["no new demote", "demote"],   gives: "no demote" },
-  { name: "needed-anew",          when: ["no new stop", "stop"],       gives: "no stop" },
-  { name: "needed-anew",          when: ["no new start", "start"],     gives: "no start" },
-  { name: "needed-anew",          when: ["no new promote", "promote"], gives: "no promote" },
+  // A step that may not be taken again is blocked once it is needed.
+  { name: "needed-again",         when: ["no new demote", "demote"],   gives: "no demote" },
+  { name: "needed-again",         when: ["no new stop", "stop"],       gives: "no stop" },
+  { name: "needed-again",         when: ["no new start", "start"],     gives: "no start" },
+  { name: "needed-again",         when: ["no new promote", "promote"], gives: "no promote" },
 
   // A live migration has the effect of a stop and a start. Without it, they are carried out.
   { name: "migration-stops",      when: ["no stop"],                   gives: "no migrate" },

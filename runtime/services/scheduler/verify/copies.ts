@@ -13,6 +13,15 @@ function isWrittenOff({ cluster }: Course, unit: Unit, node: Node): boolean {
   return !needsFence(unit) && (cluster.distrusted.has(node) || node.presence === "offline");
 }
 
+function isShared({ service, primitive }: Unit): boolean {
+  return service.pool?.unique === false && primitive.implicit === undefined;
+}
+
+/** A clone's copy that starts where it is already adds no copy, and takes over from no other node. */
+function isRestartOfCopy({ unit, node }: Change): boolean {
+  return isShared(unit) && unit.before.has(node);
+}
+
 function namesOf(nodes: Iterable<Node>): string {
   return [...nodes].map(({ name }) => name).join(" and ");
 }
@@ -22,23 +31,21 @@ export function* secondCopies(course: Course): Iterable<Objection> {
     const { operation, unit, node } = change;
     if (operation !== "start") continue;
 
-    const isShared = unit.service.pool?.unique === false && unit.primitive.implicit === undefined;
-    const limit = isShared ? (unit.service.pool?.size ?? 1) : 1;
+    const limit = isShared(unit) ? (unit.service.pool?.size ?? 1) : 1;
     const earlier = unit.changes.slice(0, unit.changes.indexOf(change)).filter(isArrival);
     const others = new Set(earlier.map((arrival) => arrival.node));
     for (const other of unit.before.keys()) {
       if (!isWrittenOff(course, unit, other) && !course.hasEndedBefore(unit, other, change)) others.add(other);
     }
     // What has not been probed may be active.
-    for (const probe of isShared ? [] : unit.probes) {
+    for (const probe of isShared(unit) ? [] : unit.probes) {
       const probed = course.nodeOf(probe);
       if (probed?.kind === "member" && !course.precedence.precedes(probe.id, change.id)) others.add(probed);
     }
     others.delete(node);
 
-    // A restart in place adds no copy, although there may be too many.
-    const isRestart = isShared && unit.before.has(node);
-    if (others.size >= limit && !isRestart) yield { change, text: `it may still be active on ${namesOf(others)}` };
+    if (others.size >= limit && !isRestartOfCopy(change))
+      yield { change, text: `it may still be active on ${namesOf(others)}` };
   }
 }
 
@@ -77,6 +84,7 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
     for (const change of course.changes) {
       const { operation, unit } = change;
       if ((operation !== "start" && operation !== "promote") || !needsFence(unit)) continue;
+      if (operation === "start" && isRestartOfCopy(change)) continue;
 
       // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies in other guests are not a guest's to hold up.
       const isUnknown =

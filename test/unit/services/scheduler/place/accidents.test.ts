@@ -92,7 +92,7 @@ test("a colocation that never demotes still decides a new promotion", () => {
   );
 });
 
-test("a group whose members are colocated with each other is not split anew", () => {
+test("a group whose members are colocated with each other is never split by a plan", () => {
   const { changes } = outcome(cibOf(`nodes n1 n2; ${GROUP}; colocate ip with web -100`));
   assert.deepEqual(changes, ["start n1", "start n1"]);
 });

@@ -233,3 +233,15 @@ test("a repair is not blocked by the state that it repairs", () => {
   const primaries = verdictOn(`${DATABASE}\nran db promote n1 0\nran db promote n2 0`, {});
   assert.deepEqual(operationsOf(primaries.graph), ["demote db n1"]);
 });
+
+test("under freeze, a clone's start in flight is awaited although another copy is on a node that cannot be fenced", () => {
+  const lines = `${LOST}
+cib have-quorum=0
+property no-quorum-policy=freeze
+primitive cache
+clone caches of cache
+ran cache start n1 0
+ran cache start n2 193 op-status=-1 call-id=-1`;
+
+  assert.deepEqual(operationsOf(verdictOn(lines, {}).graph), ["start cache n2"]);
+});
