@@ -7,7 +7,7 @@ import { join } from "node:path";
 /** Fixed: git's own abbreviation differs between clones. */
 const COMMIT_DIGITS = 7;
 /** `git archive` replaces this with the commit: see .gitattributes. */
-const ARCHIVED_COMMIT = "6fe7a135c56d4804ac1443ade8075326a5132e5b";
+const ARCHIVED_COMMIT = "$Format:%H$";
 
 /** Undefined if git is missing or fails. */
 function git(root, ...args) {
