@@ -47,7 +47,7 @@ function lossOf(cib: Element): string | undefined {
 
 /** The plan as text, without the constraint ids that appear in some reasons. */
 function planOf(cib: Element): string {
-  return JSON.stringify(schedule(cib, OPTIONS).summary).replace(/one-or-more:[\w.-]+/g, "one-or-more");
+  return JSON.stringify(schedule(cib, OPTIONS).summary).replace(/\b(location|colocation) [\w.:-]+/g, "$1");
 }
 
 function isPlannedAlike(cib: Element): boolean {

@@ -9,7 +9,7 @@ export function problemsOf(observation: Observation): Problem[] {
 }
 
 function missingDevice(observation: Observation): Problem[] {
-  if (!isHalted(observation)) return [];
+  if (!isHalted(observation) || observation.instances.length === 0) return [];
 
   const text =
     "Fencing is enabled but there is no fence device, so no resource is started. Configure a fence device, or set fencing-enabled=false if nothing is shared between nodes.";

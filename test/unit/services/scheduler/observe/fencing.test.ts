@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
+import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
 function problemText(options: {
   readonly quorate: boolean;
@@ -35,4 +37,11 @@ test("a node that cannot be fenced is reported with the cause and its remedy", (
     /no fence device.*systole fence confirm n2/,
   );
   assert.equal(problemText({ quorate: true, fencing: true, device: true }), "");
+});
+
+test("a missing fence device is no problem until there is a resource", () => {
+  const codesFor = (lines: string) =>
+    schedule(cibFromLines(lines), { nowEpochSeconds: 2_000_000, md5Hex }).problems.map(({ code }) => code);
+
+  assert.deepEqual([codesFor("nodes n1"), codesFor("nodes n1\nprimitive web")], [[], ["no-fence-device"]]);
 });
