@@ -19,6 +19,7 @@ import { place } from "./place/place.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
 import { readCluster } from "./read.ts";
 import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
+import { blockedPromotions } from "./steps/accidents.ts";
 import { deriveSteps } from "./steps/steps.ts";
 import { summaryOf } from "./steps/summary.ts";
 import { verify } from "./verify/verify.ts";
@@ -52,7 +53,12 @@ export function scheduleCluster(cluster: Cluster): Schedule {
       ...(options.withScores === true ? scoreLines(cluster, placement) : []),
       ...(options.withUtilization === true ? capacityLines(cluster, placement) : []),
     ],
-    problems: [...cluster.problems, ...placement.problems, ...omissions.flatMap(({ problems }) => problems)],
+    problems: [
+      ...cluster.problems,
+      ...placement.problems,
+      ...blockedPromotions(steps),
+      ...omissions.flatMap(({ problems }) => problems),
+    ],
     quorate: cluster.quorate,
     ...given({ explanation }),
   };

@@ -1,10 +1,11 @@
 // The order that a node imposes on the steps that run on it: shutdown and capacity.
 
-import { groupBy, NONE } from "../../../kernel/objects.ts";
+import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Node } from "../observe/state.ts";
 import type { RoleStep } from "../steps/step.ts";
 import type { Agenda } from "./agenda.ts";
 import type { Context } from "./context.ts";
+import type { Task } from "./plan.ts";
 
 function stopsByNode(agenda: Agenda): ReadonlyMap<Node, readonly RoleStep[]> {
   const stops = agenda.roleSteps.filter(({ operation }) => operation === "stop");
@@ -26,9 +27,15 @@ export function orderShutdowns({ agenda, draft }: Context): void {
 export function orderCapacity({ agenda, draft }: Context): void {
   if (agenda.cluster.definitions.properties.placement === "default") return;
 
-  const freed = new Map(
-    [...stopsByNode(agenda)].map(([node, stops]) => [node, draft.join(`${node.name}_freed`, stops)]),
-  );
+  // Migrations that swap nodes wait in a cycle. They have a barrier of their own, so that only it gives way.
+  const freed = new Map<Node, readonly Task[]>();
+  for (const [node, stops] of stopsByNode(agenda)) {
+    const kinds = groupBy(stops, ({ migration }) => (migration === undefined ? "freed" : "vacated"));
+    freed.set(
+      node,
+      flatMap([...kinds], ([kind, steps]) => draft.join(`${node.name}_${kind}`, steps)),
+    );
+  }
 
   for (const step of agenda.roleSteps) {
     if (step.operation !== "start" && step.operation !== "migrate_to") continue;

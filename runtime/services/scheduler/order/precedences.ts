@@ -87,7 +87,7 @@ function* supports({ instances }: Cluster): Iterable<readonly [below: Instance, 
 }
 
 /** Where only some prerequisites are needed (clone-min, require-all=false), all that can run are still waited for. */
-function* constraints({ agenda, phases, scopes }: Context): Iterable<Precedence> {
+function* constraints({ agenda, scopes }: Context): Iterable<Precedence> {
   for (const ordering of agenda.cluster.orderings) {
     const later = scopes.ofSubject(ordering.then.subject);
     for (const { subject, verb } of ordering.first) {
@@ -99,9 +99,9 @@ function* constraints({ agenda, phases, scopes }: Context): Iterable<Precedence>
       const laterVerb = ordering.then.verb;
       yield { first, firstVerb: verb, later, laterVerb, rule, ordering };
 
-      // A bundle whose primary changes counts as started only when the content that leaves has stopped.
+      // A bundle counts as started only when the content that leaves has stopped.
       const content = first.kind === "bundle" && verb === "start" ? first.parts.at(-1) : undefined;
-      if (content !== undefined && activates(laterVerb) && phases.of(content, "promote") !== IDLE)
+      if (content !== undefined && activates(laterVerb))
         yield { first: content, firstVerb: "stop", later, laterVerb, rule: "optional-constraint", ordering };
     }
   }

@@ -2,12 +2,13 @@
 // that was taken over in such a state is not disturbed.
 
 import { INFINITY } from "../../../model/values/score.ts";
+import { sharedFactOn } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
-import { type Board, bondsAt, sheetFor } from "./board.ts";
+import { type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import { concernsContent, isInterleaved, isPairing } from "./bond-roles.ts";
 import type { Bond } from "./bonds.ts";
-import { choose } from "./choice.ts";
+import { favourites } from "./choice.ts";
 import { bondTerm, primaryNodes } from "./colocation.ts";
 import { isUnheard } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
@@ -31,7 +32,9 @@ export function toleratedNode(board: Board, lead: Instance, bond: Bond): Node | 
   const nodes = primaryNodes(board, bond) ?? [];
   const isThere = primaryRows.some(([first]) => first && leadOf(first.row)?.active[0]?.node === current);
   const shared = sheetFor(board, dependent);
-  const hasBetter = nodes.some((node) => totalOn(shared, node) > totalOn(shared, current));
+  const hasBetter = nodes.some(
+    (node) => closureOf(board, node) === undefined && totalOn(shared, node) > totalOn(shared, current),
+  );
   return isThere && hasBetter && nodes.includes(current) ? current : undefined;
 }
 
@@ -41,6 +44,8 @@ export function toleratedNode(board: Board, lead: Instance, bond: Bond): Node | 
  */
 export function unlessMispaired(board: Board, lead: Instance, limits: readonly Term[], choice: Assignment): Assignment {
   if (choice.node === undefined || lead.active.length > 0) return choice;
+  // A cluster that still has to probe there has not come to rest, so there is no state to keep.
+  if (sharedFactOn(lead, choice.node)?.known !== true) return choice;
 
   const bonds = bondsAt(board.bonds.byDependent, lead).filter(({ score }) => isMandatory(score));
   const index = bonds.findIndex((bond) => bond.score > 0 && isPairing(bond));
@@ -50,9 +55,9 @@ export function unlessMispaired(board: Board, lead: Instance, limits: readonly T
   const { nodes } = board.cluster;
   const { terms } = sheetFor(board, lead);
   const isLater = (term: Term) => later.some(({ why }) => why === term.why);
-  const { node } = choose(board, lead, sheetOf(nodes, [...terms.filter((term) => !isLater(term)), ...limits]));
-  const objection = node && terms.find((term) => isLater(term) && (term.scores[node.index] ?? 0) <= -INFINITY);
-  if (objection === undefined) return choice;
+  const partners = favourites(board, lead, sheetOf(nodes, [...terms.filter((term) => !isLater(term)), ...limits]));
+  const excludesPartner = ({ scores }: Term) => partners.some(({ index }) => (scores[index] ?? 0) <= -INFINITY);
+  if (!terms.filter(isLater).some(excludesPartner)) return choice;
 
   const term = ban(nodes, { kind: "mispaired", service: lead.service });
   return { role: "Stopped", terms: [...choice.terms, term], scores: term.scores, why: term.why };

@@ -40,7 +40,7 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   );
 }
 
-function hasRoom({ free }: Board, node: Node, demand: ReadonlyMap<string, number>): boolean {
+export function hasRoom({ free }: Board, node: Node, demand: ReadonlyMap<string, number>): boolean {
   for (const [name, amount] of demand) if (amount > (free[node.index]?.get(name) ?? 0)) return false;
   return true;
 }

@@ -1,8 +1,8 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
 
 import type { Instance, Node } from "../observe/state.ts";
-import { type Board, closureTerms } from "./board.ts";
-import { compareCapacity, requireCapacity } from "./capacity.ts";
+import { type Board, closureOf, closureTerms } from "./board.ts";
+import { compareCapacity, hasRoom, requireCapacity } from "./capacity.ts";
 import { compareText } from "./lists.ts";
 import type { Assignment, Source, TieRule } from "./placement.ts";
 
@@ -36,10 +36,28 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   if (best.length === 1) return { node: first, role, terms, scores, why: { kind: "best-score" } };
 
   const rules = tieRules(board, instance, totalOn(sheet, first), preferred, roomiest);
-  const winner = breakTie(nodes, best, rules);
-  const isBalanced = definitions.properties.placement === "balanced";
-  const { node, why } = (isBalanced ? restInCircle(instance, best, rules, winner.node) : undefined) ?? winner;
+  const { node, why } = breakTie(nodes, best, rules);
+
+  const current = definitions.properties.placement === "balanced" ? restingNodeOf(instance) : undefined;
+  if (node !== undefined && current !== undefined && current !== node && cycleWith(node, best, rules).has(current))
+    return { node: current, role, terms, scores, why: { kind: "tie", rule: "current", rival: node } };
   return { node, role, terms, scores, why };
+}
+
+/** The best available node with room for the instance itself, whatever has to run with it. Then those in a cycle with it. */
+export function favourites(board: Board, instance: Instance, sheet: Sheet): Node[] {
+  const { nodes, definitions } = board.cluster;
+  const fits = (node: Node) =>
+    definitions.properties.placement === "default" || hasRoom(board, node, instance.primitive.utilization);
+
+  const best = bestNodes(
+    nodes.filter((node) => closureOf(board, node) === undefined && fits(node)),
+    sheet,
+  );
+  if (best.length < 2) return best;
+
+  const rules = tieRules(board, instance, 0);
+  return [...cycleWith(breakTie(nodes, best, rules).node, best, rules)];
 }
 
 function reasonToStop({ cluster }: Board, instance: Instance): Source | undefined {
@@ -56,7 +74,7 @@ function reasonToStop({ cluster }: Board, instance: Instance): Source | undefine
 }
 
 function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {
-  const best = sheet.totals.reduce((highest, total) => Math.max(highest, total), 0);
+  const best = nodes.reduce((highest, node) => Math.max(highest, totalOn(sheet, node)), 0);
   return nodes.filter((node) => totalOn(sheet, node) === best);
 }
 
@@ -104,20 +122,13 @@ function breakTie(nodes: readonly Node[], tied: readonly Node[], rules: TieRules
   return { node, why };
 }
 
-/** If the nodes beat each other in a circle that includes the current one, none is the best, and the instance stays. */
-function restInCircle(
-  instance: Instance,
-  tied: readonly Node[],
-  rules: TieRules,
-  winner: Node | undefined,
-): Pick<Assignment, "node" | "why"> | undefined {
-  const current = restingNodeOf(instance);
-  if (current === undefined || winner === undefined || winner === current || !tied.includes(current)) return undefined;
-
+/** The winner, and the nodes that beat it, directly or not. None of them is the best, so an instance stays as it is. */
+function cycleWith(winner: Node | undefined, tied: readonly Node[], rules: TieRules): ReadonlySet<Node> {
   const beats = (left: Node, right: Node) => (rules.map(([, compare]) => compare(left, right)).find(Boolean) ?? 0) > 0;
-  const beaten = new Set([current]);
-  for (const node of beaten) for (const other of tied) if (!beaten.has(other) && beats(node, other)) beaten.add(other);
-  return beaten.has(winner) ? { node: current, why: { kind: "tie", rule: "current", rival: winner } } : undefined;
+
+  const cycle = new Set(tied.filter((node) => node === winner));
+  for (const node of cycle) for (const other of tied) if (!cycle.has(other) && beats(other, node)) cycle.add(other);
+  return cycle;
 }
 
 /** Of several nodes on which it is active: the target of its migration, or else the first in the history. */

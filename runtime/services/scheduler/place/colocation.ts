@@ -1,6 +1,7 @@
 // Colocation from the dependent's side: the terms by which it follows a primary that has been placed.
 
 import { INFINITY } from "../../../model/values/score.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { advise, type Board, nodeOf, turnOf } from "./board.ts";
 import { concernsNodes, isVoid, namesRole } from "./bond-roles.ts";
@@ -26,6 +27,11 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     const lead = inBundle ? leadOf(first.row) : first;
     if (lead === undefined || !board.assignments.has(lead)) return undefined;
 
+    if (bond.score <= -INFINITY && groupOf(lead.service)?.colocated === false) {
+      nodes.push(...instances.flatMap((member) => (hasRole(board, member, bond) && nodeOf(board, member)) || []));
+      continue;
+    }
+
     const node = nodeOf(board, lead);
     if (node === undefined || isLost(lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
@@ -45,13 +51,15 @@ function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): bo
 
 /**
  * A copy or a group's first member that a failure has blocked keeps only clones with it, and what follows the
- * unpromoted role. It still repels, since it may be running.
+ * unpromoted role. So does a copy that runs on without its ticket. It still repels, since it may be running.
  */
 function isLost(instance: Instance, { dependent, score, primaryRole }: Bond): boolean {
-  const { active, service, row } = instance;
+  const { active, service, row, frozen } = instance;
   const leadsGroup = service.definition.kind === "group" && row.instances[0] === instance;
   if (score < 0 || primaryRole === "Unpromoted" || (service.pool === undefined && !leadsGroup)) return false;
-  return "row" in dependent && active.some(({ failed }) => failed?.recovery === "block");
+
+  const lacksTicket = frozen === "ticket" && service.pool !== undefined;
+  return "row" in dependent && (lacksTicket || active.some(({ failed }) => failed?.recovery === "block"));
 }
 
 function hasRole(board: Board, instance: Instance, bond: Bond): boolean {

@@ -27,10 +27,11 @@ export function influencesOn(board: Board, primary: Party): readonly Bond[] {
   );
 }
 
-/** As in Pacemaker, a bundle's containers look ahead at its first dependent only. */
+/** As in Pacemaker, the containers of a bundle with a primitive look ahead at its first dependent only. */
 export function isUnheard({ bonds }: Board, bond: Bond): boolean {
   const { primary, why } = bond;
   if ("row" in primary || primary.definition.kind !== "bundle") return false;
+  if (!primary.rows[0]?.instances.some(({ primitive }) => primitive.implicit === "connection")) return false;
   return bonds.byPrimary.get(primary)?.[0]?.why !== why;
 }
 

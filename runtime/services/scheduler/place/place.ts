@@ -1,6 +1,5 @@
 // Placement: gives each instance a node and a role, greedily and in dependency order.
 
-import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
 import type { Instance, Service } from "../observe/state.ts";
@@ -46,18 +45,22 @@ function placeAll(cluster: Cluster): { readonly board: Board; readonly precedenc
       else bind(board, task.bond);
     }
 
-    const broken = open.filter((bond) => !banned.has(bond.dependent) && startsAlone(board, bond));
-    if (broken.length === 0) return { board, precedence };
-    for (const { dependent, why } of broken) banned.set(dependent, ban(cluster.nodes, why));
+    const bansBefore = banned.size;
+    for (const bond of open) {
+      for (const follower of followersOf(bond))
+        if (startsAlone(board, follower, bond)) banned.set(follower, ban(cluster.nodes, bond.why));
+    }
+    if (banned.size === bansBefore) return { board, precedence };
   }
 }
 
-function startsAlone(board: Board, bond: Bond): boolean {
-  const { dependent, score } = bond;
-  if (score < INFINITY || !("row" in dependent)) return false;
+function followersOf({ dependent }: Bond): Instance[] {
+  return "row" in dependent ? [dependent] : dependent.rows.flatMap((row) => leadOf(row) ?? []);
+}
 
+function startsAlone(board: Board, dependent: Instance, bond: Bond): boolean {
   const node = nodeOf(board, dependent);
-  if (node === undefined || node === currentNodeOf(dependent)) return false;
+  if (!isMandatory(bond.score) || node === undefined || node === currentNodeOf(dependent)) return false;
   const trial = sheetOf(board.cluster.nodes, []);
   follow(board, trial, dependent, bond);
   return totalOn(trial, node) < 0;
@@ -68,8 +71,7 @@ function bind(board: Board, bond: Bond): void {
   // The rows of a clone weigh their advisory bonds later, when the limits of the nodes are known.
   if (!isMandatory(bond.score) && serviceOf(dependent).pool !== undefined) return;
 
-  const followers = "row" in dependent ? [dependent] : dependent.rows.flatMap((row) => leadOf(row) ?? []);
-  for (const follower of followers) {
+  for (const follower of followersOf(bond)) {
     const tolerated = toleratedNode(board, follower, bond);
     if (tolerated !== undefined) board.tolerated.add(bond);
     follow(board, sheetFor(board, follower), follower, bond, tolerated);

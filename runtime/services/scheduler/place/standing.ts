@@ -190,7 +190,7 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
     if (hasReachedThreshold(fact, migrationThreshold)) {
       exclude(sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
     }
-    if (fact.excludes !== undefined && !hasRecoveredInPlace(instance, fact)) {
+    if (fact.excludes !== undefined && !recoversInPlace(instance, fact)) {
       const everywhere = fact.excludes.scope === "cluster";
       const why: Source = { kind: "excluding-failure", instance, fact };
       exclude(
@@ -207,9 +207,9 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
   }
 }
 
-/** A replica's content has no other node to go to. If it runs well again, stopping it for the failure gains nothing. */
-function hasRecoveredInPlace(instance: Instance, fact: Fact): boolean {
-  return isContent(instance) && fact.failed === undefined && instance.active.includes(fact);
+/** A replica's content has no other node to go to, so excluding its node gains nothing while it can be recovered there. */
+function recoversInPlace(instance: Instance, fact: Fact): boolean {
+  return isContent(instance) && fact.failed?.recovery !== "stop" && instance.active.includes(fact);
 }
 
 function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: number): boolean {

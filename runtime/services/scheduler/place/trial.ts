@@ -6,7 +6,7 @@ import type { Instance, Node } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import { isPairing } from "./bond-roles.ts";
 import type { Bond } from "./bonds.ts";
-import { choose } from "./choice.ts";
+import { favourites } from "./choice.ts";
 import { bondTerm, follow, primaryNodes } from "./colocation.ts";
 import { consult } from "./look-ahead.ts";
 import type { Term } from "./placement.ts";
@@ -66,5 +66,5 @@ function partnerNode(board: Board, sheet: Sheet, instance: Instance, bond: Bond)
     trial,
     ban(board.cluster.nodes, bond.why, (node) => !primaries.includes(node)),
   );
-  return choose(board, instance, trial).node;
+  return favourites(board, instance, trial)[0];
 }

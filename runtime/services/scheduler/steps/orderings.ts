@@ -43,7 +43,9 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
 
   const later = direction === "inverse" ? event : then;
   if (isPool(event) && isPool(then) && later.subject.service.pool?.interleave === true)
-    return goesDown(event) ? [] : interleaved(situation, whole, then, direction === "as-written");
+    return goesDown(event)
+      ? stacked(whole, direction)
+      : interleaved(situation, whole, then, direction === "as-written");
 
   if (goesDown(event) && goesDown(then) && isPool(then) && direction === "inverse")
     return [{ ...whole, dependents: copiesBeneath(situation, whole.first, rowsOf(then)) }];
@@ -80,6 +82,17 @@ function interleaved(situation: Situation, whole: Dependency, then: Event, isSym
     // Here even the start of a bundle's content is repeated.
     const triggers = flatMap(first, ([peer]) => peer?.row.instances ?? []);
     return [local, repetition(local, triggers)];
+  });
+}
+
+/** On the way down, each copy waits for its users on the node where it runs now. */
+function stacked(whole: Dependency, direction: Ordering["direction"]): Dependency[] {
+  if (direction !== "inverse") return [];
+
+  const users = groupBy(flat(whole.first), ({ active }) => active[0]?.node);
+  return flatMap(whole.dependents, (copy) => {
+    const above = users.get(copy.active[0]?.node);
+    return above === undefined ? [] : [{ ...whole, first: [above], dependents: [copy] }];
   });
 }
 

@@ -1,5 +1,6 @@
 // The claims that follow directly from the observed state and the placement. The rules derive all others from them.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import { hostsOf } from "./dependencies.ts";
@@ -23,7 +24,7 @@ export function seedsOf(situation: Situation): Finding[] {
     const note: Note = (claim, premise) => findings.push({ instance, claim, premise });
     for (const source of SOURCES) source(goals(instance), note, situation);
   }
-  return [...failedHosts(situation), ...findings, ...awaitedProbes(situation)];
+  return [...failedHosts(situation), ...findings, ...heldSurplus(situation), ...awaitedProbes(situation)];
 }
 
 function failures({ instance, node }: Goal, note: Note): void {
@@ -118,7 +119,8 @@ function quorum(goal: Goal, note: Note, { cluster, fences }: Situation): void {
   const mayStay = policy === "freeze" || (policy === "demote" && instance.service.pool?.promotable === true);
   if (!mayStay || !isActive(goal)) note("no start", premise);
 
-  // The other partition may be running its copies, and cannot be fenced from here.
+  // The other partition may be running its copies, and cannot be fenced from here. A restart in place adds none.
+  if (instance.active.some(({ node }) => node === goal.node)) return;
   const isSplit = copiesOf(instance).some(({ active }) => active.some(({ node }) => unreachable(node, fences)));
   if (isSplit) note("no new start", premise);
 }
@@ -139,6 +141,19 @@ function failedHosts({ cluster, fences }: Situation): Finding[] {
     if (fact !== undefined) stop(host, { kind: "failure", instance, fact });
   }
   return findings;
+}
+
+/** A copy beyond clone-max that must not be stopped leaves no room for a new one. */
+function heldSurplus({ cluster, goals }: Situation): Finding[] {
+  const held = cluster.instances.filter(({ row, frozen, active }) => row.surplus && frozen && active.length > 0);
+
+  return flatMap(held, (surplus) => {
+    const placed = copiesOf(surplus).filter((copy) => goals(copy).node !== undefined);
+    const newcomers = placed.filter(({ active }) => active.length === 0);
+    const excess = Math.max(0, placed.length - (surplus.service.pool?.size ?? 0));
+    const premise: Premise = { kind: "frozen", instance: surplus };
+    return newcomers.slice(0, excess).map((instance): Finding => ({ instance, claim: "no start", premise }));
+  });
 }
 
 /** With fencing, a node that is joining holds back whatever might already run on it. */

@@ -132,3 +132,23 @@ test("a migration waits for its rival to leave the target, even against an optio
 
   assert.ok(awaitedBy(plan, "migrate_to vm").includes("stop db"));
 });
+
+test("machines that swap their nodes still wait for the other stops that free their capacity", () => {
+  const plan = planOf(`
+    node n1 utilization cpu=4
+    node n2 utilization cpu=4
+    property stonith-enabled=false placement-strategy=utilization
+    primitive a allow-migrate=true utilization cpu=2
+    primitive b allow-migrate=true utilization cpu=2
+    primitive x target-role=Stopped utilization cpu=2
+    primitive y target-role=Stopped utilization cpu=2
+    location a on n2 100
+    location b on n1 100
+    ran a start n1 0
+    ran x start n1 0
+    ran b start n2 0
+    ran y start n2 0`);
+
+  assert.ok(awaitedBy(plan, "migrate_to a").includes("stop y"));
+  assert.ok(awaitedBy(plan, "migrate_to b").includes("stop x"));
+});

@@ -41,6 +41,8 @@ const CLONES = "primitive lvm; clone lvms of lvm; primitive fs; clone fss of fs 
 const PROMOTABLE =
   "primitive lvm; clone lvms of lvm; location lvms on n1 -INFINITY; primitive db; clone dbs of db promotable=true; score master-db n1 10; score master-db n2 5";
 const WITH_ANY_COPY = "colocate dbs with lvms INFINITY rsc-role=Promoted";
+const MISPAIRED = `nodes n1 n2; ${CLONES}; primitive ip; location ip on n1 10; colocate fss with lvms INFINITY; colocate fss with ip INFINITY`;
+const PEERLESS = `nodes n1 n2; ${PROMOTABLE.replace("promotable=true", "promotable=true interleave=true")}; order lvms then dbs`;
 const GROUP = "primitive ip; primitive web; group g of ip web";
 
 const ACCIDENTS: Record<string, () => Element> = {
@@ -61,13 +63,10 @@ const ACCIDENTS: Record<string, () => Element> = {
   "constraint-ignored": () => cibOf("nodes n1; primitive db target-role=Stopped; clone dbs of db; location db on n1 5"),
   "exclusive-discovery-ignored": () =>
     settled(`nodes n1 n2; ${GROUP}`, "location web on n2 0 resource-discovery=exclusive"),
-  "interleave-leaves-stopped": () =>
-    settled(
-      `nodes n1 n2; ${CLONES}; primitive ip; location ip on n1 10; colocate fss with lvms INFINITY; colocate fss with ip INFINITY`,
-      "",
-    ),
+  "interleave-leaves-stopped": () => settled(`${MISPAIRED}; ran fs monitor n1 7; ran fs monitor n2 7`, ""),
   "loss-policy-ineffective": () =>
     settled(`nodes n1; ${PROMOTED_BUNDLE}`, "needs b ticket site rsc-role=Promoted loss-policy=demote"),
+  "promotion-without-peer": () => settled(PEERLESS, ""),
   "shutdown-lock-blocks-recovery": () =>
     cibOf("nodes n1; node n2 unclean; property shutdown-lock=true; primitive db; ran db start n2 0"),
   "stickiness-negative": () => cibOf("nodes n1 n2; primitive db resource-stickiness=-10; ran db start n1 0"),
@@ -148,4 +147,18 @@ test("a clone without its ticket still gives its dependent precedence", () => {
     stops.map(({ action }) => action.operationKey),
     ["ip_stop_0"],
   );
+});
+
+test("a new cluster has no state to keep, and pairs an interleaved clone where all its colocations hold", () => {
+  const { placements, problems } = schedule(settled(MISPAIRED, ""), { nowEpochSeconds: NOW, md5Hex });
+
+  assert.deepEqual(placements.find(({ resource }) => resource === "fs:0")?.activeOn, ["n1"]);
+  assert.deepEqual(problems, []);
+});
+
+test("the colocation that promotion-without-peer advises gives the clone a primary", () => {
+  assert.deepEqual(outcome(settled(PEERLESS, "colocate dbs with lvms INFINITY")), {
+    changes: ["promote n2"],
+    codes: [],
+  });
 });

@@ -203,3 +203,72 @@ test("what follows an unmanaged primary stays while that has failed, and stops o
 
   assert.deepEqual([1, 9, 7].map(after), [[], [], ["stop app n1"]]);
 });
+
+test("an interleaved copy does not stop beneath a user that cannot, but those on other nodes do", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive dlm",
+    "clone dlms of dlm interleave=true target-role=Stopped",
+    "primitive fs",
+    "clone fss of fs interleave=true",
+    "order dlms then fss",
+    ...["n1", "n2"].flatMap((node) => [`ran dlm start ${node} 0`, `ran fs start ${node} 0`]),
+    "ran fs stop n1 1",
+  );
+
+  const stops = steps.filter(({ operation }) => operation === "stop");
+  assert.deepEqual(stops.map(textOf).sort(), ["stop dlm n1 blocked", "stop dlm n2", "stop fs n2"]);
+});
+
+test("under freeze, a failed copy restarts in place although another is on a node that cannot be fenced", () => {
+  const steps = stepsOf(
+    "nodes n1",
+    "node n2 unclean",
+    "cib have-quorum=0",
+    "property no-quorum-policy=freeze",
+    "primitive power stonith:fence_dummy target-role=Stopped",
+    "primitive web op monitor interval=10s",
+    "clone webs of web",
+    "ran web start n1 0",
+    "ran web monitor n1 1 10",
+    "ran web start n2 0",
+  );
+
+  assert.deepEqual(steps.map(textOf).sort(), ["start web n1", "stop web n1", "stop web n2 blocked"]);
+});
+
+test("a copy beyond clone-max on a node in maintenance keeps another from starting", () => {
+  const steps = stepsOf(
+    "nodes n1",
+    "node n2 maintenance",
+    "property stonith-enabled=false",
+    "primitive a",
+    "primitive b",
+    "group g of a b",
+    "clone gs of g clone-max=1",
+    "ran a start n1 0",
+    "ran b start n2 0",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["start b n1 blocked"]);
+});
+
+test("a resource avoids every member of a group that is not colocated", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    ...["primitive a", "primitive b", "group g of a b collocated=false", "ran a start n1 0", "ran b start n2 0"],
+    ...["primitive web", "colocate web with g -INFINITY"],
+  );
+
+  assert.deepEqual(steps.map(textOf), []);
+});
+
+test("in a cycle of colocations, a clone does not start without its primary", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    ...["primitive db target-role=Stopped", "primitive web", "clone webs of web"],
+    ...["colocate db with webs 100", "colocate webs with db INFINITY"],
+  );
+
+  assert.deepEqual(steps.map(textOf), []);
+});
