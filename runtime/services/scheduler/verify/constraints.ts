@@ -141,6 +141,33 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
     awaited.every((first) => !isAwaited(first, change) || course.precedence.precedes(first.id, change.id));
 }
 
+/** Nothing stops for good beneath a dependent that keeps running on its node, unless the operator has taken that over. */
+export function* strandedDependents(course: Course): Iterable<Objection> {
+  const { orderings } = course.cluster;
+  const withAlternatives = new Set(orderings.map(({ minimum, origin }) => minimum !== undefined && origin.constraint));
+
+  for (const { kind, direction, first, then, origin } of orderings) {
+    const [event] = first;
+    if (kind !== "mandatory" || direction !== "inverse" || withAlternatives.has(origin.constraint)) continue;
+    if (event?.verb !== "stop" || then.verb !== "stop") continue;
+
+    const isLocal = event.subject.service.pool?.interleave === true && then.subject.service.pool?.unique === false;
+    for (const change of changesIn(course, then)) {
+      const { unit, node } = change;
+      const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
+      if (!unit.before.has(node) || course.unitsIn(then.subject, false).some(remains)) continue;
+
+      const user = course.unitsIn(event.subject, false).find((user) => keepsRunning(user, node));
+      if (user !== undefined) yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
+    }
+  }
+}
+
+function keepsRunning({ before, after, changes, instances }: Unit, node: Node): boolean {
+  const isManaged = instances.every(({ frozen }) => frozen === undefined || frozen === "failed");
+  return isManaged && before.has(node) && after.has(node) && changes.every((change) => change.node !== node);
+}
+
 /** Only the end counts: two machines that swap their nodes by live migration share one for a moment. */
 export function* overcommitments(course: Course): Iterable<Objection> {
   if (course.cluster.definitions.properties.placement === "default") return;

@@ -13,6 +13,7 @@ export type CheckName =
   | "location"
   | "colocation"
   | "order"
+  | "group"
   | "capacity"
   | "unmanaged";
 

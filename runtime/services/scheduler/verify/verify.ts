@@ -2,9 +2,10 @@
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { bannedNodes, brokenColocations, brokenOrderings, overcommitments } from "./constraints.ts";
+import { bannedNodes, brokenColocations, brokenOrderings, overcommitments, strandedDependents } from "./constraints.ts";
 import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
 import { type Change, Course, changesRole, isFence } from "./course.ts";
+import { brokenGroups } from "./groups.ts";
 import type { Check, CheckName } from "./objection.ts";
 import {
   isWithheld,
@@ -28,6 +29,8 @@ const CHECKS: readonly (readonly [CheckName, Check])[] = [
   ["location", bannedNodes],
   ["colocation", brokenColocations],
   ["order", brokenOrderings],
+  ["order", strandedDependents],
+  ["group", brokenGroups],
   ["capacity", overcommitments],
 ];
 

@@ -137,6 +137,17 @@ const BUGS: Record<string, readonly [lines: string, bug: Bug, violation: string]
     { overlooks: "order a then b" },
     "order: start b n1",
   ],
+  "a stop beneath a running dependent": [
+    `${UNFENCED}\nprimitive a target-role=Stopped\nprimitive b\nran a start n1 0\nran b start n1 0`,
+    { overlooks: "order a then b" },
+    "order: stop a n1",
+  ],
+  "a start apart from its group": [PAIR, { overlooks: "group g of a b" }, "group: start b n2"],
+  "a start before that of the previous member": [
+    `${PAIR}\ngroup g of a b`,
+    { forgets: ["group"] },
+    "group: start b n1",
+  ],
   "a start beyond a node's capacity": [
     "node n1 utilization cpu=1\nproperty stonith-enabled=false\nprimitive web utilization cpu=2",
     { overlooks: "property placement-strategy=utilization" },
