@@ -1,0 +1,143 @@
+// The classes of differences from the release's plan. Each is a test of both plans, so that no seed is excused by name.
+
+import type { Cluster, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
+import type { Node } from "../../../runtime/services/scheduler/observe/state.ts";
+import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";
+import { verify } from "../../../runtime/services/scheduler/verify/verify.ts";
+import { isEquivalent, type PlanDifferences } from "../../plan-equivalence.ts";
+import type { Outcome } from "./outcome.ts";
+
+/** Of the release's plan, only the actions that can run are compared. */
+export interface Comparison extends PlanDifferences {
+  readonly cluster: Cluster;
+  readonly ours: Outcome;
+  readonly theirs: Outcome;
+  /** The release has planned role changes that can never run. */
+  readonly isStuck: boolean;
+}
+
+/** The first that fits applies. docs/test-results.md describes them. */
+const CLASSES: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
+  "never-run": isEquivalent,
+  housekeeping: (comparison) => differsOnlyIn(comparison, [isHousekeeping]),
+  "false-notice": (comparison) => differsOnlyIn(comparison, [isHousekeeping, isFalseNotice]),
+  "release-stuck": ({ isStuck }) => isStuck,
+  repromotion: ({ ours, theirs }) => servesAsMuch(ours, theirs) && repromotions(ours) > repromotions(theirs),
+  "release-unsafe": (comparison) =>
+    [failsVerifier, addsPrimary, breaksOrder, usesDoomedConnection].some((fits) => fits(comparison)),
+  tie: (comparison) => choosesOtherNodes(comparison) || takesOtherTurns(comparison),
+};
+
+export function classOf(comparison: Comparison): string | undefined {
+  return Object.keys(CLASSES).find((name) => CLASSES[name]?.(comparison));
+}
+
+type OperationTest = (comparison: Comparison, operation: string) => boolean;
+
+function differsOnlyIn(comparison: Comparison, tests: readonly OperationTest[]): boolean {
+  const { missing, extra, unordered } = comparison;
+  const fits = (operation: string) => tests.some((test) => test(comparison, operation));
+  return unordered.length === 0 && [...missing, ...extra].every(fits);
+}
+
+/** Upkeep of the history, an unfencing that no start misses, or a stop or monitor where its resource does not run. */
+function isHousekeeping({ ours, theirs, extra }: Comparison, operation: string): boolean {
+  const [name = "", id, , nodeName] = operation.split(" ");
+  const changesThere = ({ changes }: Outcome) => changes.filter(({ node }) => node.name === nodeName);
+
+  if (operation.includes("stonith_action=on")) return extra.includes(operation) || changesThere(ours).length === 0;
+  if (name === "stop") return changesThere(theirs).some(({ unit, node }) => unit.id === id && !unit.before.has(node));
+  if (name === "monitor") return operation.includes("CRM_meta_interval=") && !ours.copies.includes(`${id} ${nodeName}`);
+  return ["cancel", "clear_failcount", "delete"].includes(name);
+}
+
+/** The release announces a step that neither an operation nor a fence brings about, or notifies a copy that it has stopped. */
+function isFalseNotice({ theirs, missing }: Comparison, operation: string): boolean {
+  const [, id, recipient, verb] = /^notify (\S+) on (\S+) .*notify_operation=(\w+)/.exec(operation) ?? [];
+  if (id === undefined || !missing.includes(operation)) return false;
+
+  const steps = theirs.changes.filter((change) => change.unit.id === id && change.operation === verb);
+  const followsStops = verb === "stop" && operation.includes("notify_type=post");
+  if (followsStops && steps.some(({ node }) => node.name === recipient)) return true;
+  return steps.length === 0 && theirs.fenced === "";
+}
+
+function repromotions({ changes }: Outcome): number {
+  return changes.filter(({ operation, unit, node }) => operation === "promote" && unit.before.get(node) === "Promoted")
+    .length;
+}
+
+function failsVerifier({ cluster, theirs }: Comparison): boolean {
+  return verify(cluster, theirs.graph).violations.length > 0;
+}
+
+/** Without fencing, the verifier accepts that a lost node keeps a primary. */
+function addsPrimary({ theirs }: Comparison): boolean {
+  return theirs.changes.some(({ operation, unit }) => {
+    const primaries = [...unit.after.values()].filter((role) => role === "Promoted");
+    return operation === "promote" && primaries.length > (unit.service.pool?.promotedMax ?? 0);
+  });
+}
+
+/** The release stops or demotes a resource beneath its running dependent. This scheduler stops both or neither. */
+function breaksOrder({ cluster, ours, theirs }: Comparison): boolean {
+  const does = ({ changes }: Outcome, verb: string, { rows }: Subject) =>
+    changes.some(
+      ({ operation, unit }) => operation === verb && rows.flat().some(({ primitive }) => primitive === unit.primitive),
+    );
+
+  return cluster.orderings.some(({ kind, direction, first: [user], then: base }) => {
+    if (kind !== "mandatory" || direction !== "inverse" || user === undefined) return false;
+    const strands = (outcome: Outcome) =>
+      does(outcome, base.verb, base.subject) && !does(outcome, user.verb, user.subject);
+    return user.subject.rows.flat().some(({ active }) => active.length > 0) && strands(theirs) && !strands(ours);
+  });
+}
+
+/** The release acts on a remote node before it has recovered the connection, or migrates into a guest before it stops that. */
+function usesDoomedConnection({ cluster, missing, extra, unordered }: Comparison): boolean {
+  const isUsed = ({ name, presence }: Node) =>
+    unordered.some(
+      (wait) =>
+        wait.includes(` on ${name} before stop ${name} `) &&
+        (presence === "offline" || wait.startsWith("migrate_from")),
+    );
+  return missing.length + extra.length === 0 && cluster.nodes.some(isUsed);
+}
+
+/** At least the same services run in the end, and no more are interrupted. */
+function choosesOtherNodes({ ours, theirs, missing, extra }: Comparison): boolean {
+  const arrivals = (operations: readonly string[]) =>
+    operations.flatMap((operation) => /^(?:start|promote|migrate_from) \S+ on \S+/.exec(operation) ?? []).sort();
+
+  const isElsewhere = arrivals(missing).join() !== arrivals(extra).join();
+  return isElsewhere && servesAsMuch(ours, theirs) && interruptions(ours) <= interruptions(theirs);
+}
+
+/** Without stickiness, a resource moves whenever another choice shifts the balance, so such a move does not count. */
+function interruptions({ changes }: Outcome): number {
+  const drifts = ({ unit: { primitive, after }, node }: Change) =>
+    primitive.settings.stickiness === 0 && after.size > 0 && !after.has(node);
+  return changes.filter((change) => change.operation === "demote" || (change.operation === "stop" && !drifts(change)))
+    .length;
+}
+
+/** Operations that take turns do so in another order: the copies of an ordered clone, or migrations that swap nodes. */
+function takesOtherTurns({ cluster, ours, missing, extra, unordered }: Comparison): boolean {
+  const serviceOf = (id?: string) => cluster.instances.find(({ primitive }) => primitive.id === id)?.service;
+  const migrates = (id?: string) =>
+    ours.changes.some(({ operation, unit }) => operation === "migrate_to" && unit.id === id);
+  const countsCapacity = cluster.definitions.properties.placement !== "default";
+
+  const isTurn = (wait: string) => {
+    const [, first, , firstNode, , , then, , thenNode] = wait.split(" ");
+    if (serviceOf(first) !== serviceOf(then)) return countsCapacity && migrates(first);
+    return serviceOf(first)?.pool?.ordered === true && firstNode !== thenNode;
+  };
+  return missing.length + extra.length === 0 && unordered.every(isTurn);
+}
+
+function servesAsMuch(outcome: Outcome, other: Outcome): boolean {
+  const count = ({ serving }: Outcome, role: string) => serving.filter((entry) => entry === role).length;
+  return outcome.fenced === other.fenced && other.serving.every((role) => count(outcome, role) >= count(other, role));
+}

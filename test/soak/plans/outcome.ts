@@ -1,0 +1,71 @@
+// The effect of a plan on the services: what it changes, and what runs at its end.
+
+import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import type { Cluster } from "../../../runtime/services/scheduler/compile/cluster.ts";
+import { type Change, Course, changesRole, isFence } from "../../../runtime/services/scheduler/verify/course.ts";
+import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
+import type { GraphAction, Synapse, TransitionGraph } from "../../../runtime/services/transition.ts";
+import { inRunningOrder, planSteps } from "../../plan-equivalence.ts";
+
+export interface Outcome {
+  readonly graph: TransitionGraph;
+  readonly changes: readonly Change[];
+  /** It changes a role, fences or unfences. */
+  readonly disturbs: boolean;
+  /** The names of the fenced nodes. */
+  readonly fenced: string;
+  /** "RESOURCE NODE" for each copy at the end. */
+  readonly copies: readonly string[];
+  /** One entry for each copy at the end, and another for each primary. */
+  readonly serving: readonly string[];
+}
+
+export function outcomeOf(cluster: Cluster, graph: TransitionGraph): Outcome {
+  const course = new Course(cluster, new Precedence(graph.synapses));
+  const { changes } = course;
+  const actions = graph.synapses.map(({ action }) => action);
+  const fenced = actions.filter(isFence).map(({ node }) => node);
+
+  const units = course.unitsOf(cluster.instances);
+  const copies = units.flatMap(({ id, after }) => [...after.keys()].map(({ name }) => `${id} ${name}`));
+  const serving = units.flatMap(({ id, after }) =>
+    [...after.values()].flatMap((role) => (role === "Promoted" ? [id, `${id} primary`] : id)),
+  );
+
+  return { graph, changes, disturbs: actions.some(disturbs), fenced: fenced.sort().join(), copies, serving };
+}
+
+function disturbs(action: GraphAction): boolean {
+  const { kind, operation } = action;
+  return (changesRole(action) && operation !== "reload-agent") || (kind === "cluster" && operation === "stonith");
+}
+
+/** The actions of a <transition_graph> that wait neither in a cycle nor for one that is missing. */
+export function runnablePart(graph: Element): { synapses: Synapse[]; isStuck: boolean } {
+  const steps = planSteps(graph);
+  const runnable = inRunningOrder(steps);
+
+  const synapses = [...runnable.values()].map(({ action, inputs }, id) => ({
+    id,
+    priority: 0,
+    action: actionOf(action),
+    // What waits for the clearing of a fail count does not need what that waits for.
+    inputs: action.attributes["operation"] === "clear_failcount" ? [] : inputs.map(Number),
+  }));
+  const isStuck = [...steps].some(([id, { action }]) => !runnable.has(id) && disturbs(actionOf(action)));
+  return { synapses, isStuck };
+}
+
+function actionOf(action: Element): GraphAction {
+  const { id, operation = "", operation_key: operationKey = "", on_node: node } = action.attributes;
+  const primitive = childNamed(action, "primitive")?.attributes;
+  return {
+    id: Number(id),
+    kind: action.name === "rsc_op" ? "resource" : action.name === "crm_event" ? "cluster" : "pseudo",
+    operation,
+    operationKey,
+    node,
+    primitive: primitive && { id: "", class: "", type: "", ...primitive },
+    attributes: childNamed(action, "attributes")?.attributes ?? {},
+  };
+}
