@@ -1,8 +1,9 @@
 // Finds the resources that can affect a resource's placement: its ancestors, group siblings, and those tied to it by constraints.
 
-import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
-import { configSection, constraintsOf } from "../../../../model/cib/sections.ts";
-import { findResource, type ResourcePlace } from "../../../../model/edits/plan.ts";
+import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { isResource, primitiveIds } from "../../../../model/cib/resources.ts";
+import { configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../../../../model/cib/sections.ts";
+import { findResource, type ResourcePlace, resourcePlaces } from "../../../../model/edits/plan.ts";
 import { readResourcePattern } from "../../../../model/values/pattern.ts";
 
 /** More distant resources hardly matter. */
@@ -15,6 +16,12 @@ export interface Neighbour {
   readonly movable: string;
   /** Its own id, and those of its ancestors and descendants. */
   readonly ids: readonly string[];
+  readonly primitives: readonly string[];
+}
+
+/** The constraints through which one resource affects another. */
+export function isTie({ name }: Element): boolean {
+  return name === "rsc_colocation" || name === "rsc_order";
 }
 
 /** Ids of the resources in a constraint, with tags expanded. */
@@ -26,59 +33,49 @@ export function referencedIds(cib: Element, constraint: Element): ReadonlySet<st
     ids.add(id);
     for (const reference of childNamed(tags, "tag", id)?.children ?? []) add(reference.attributes["id"]);
   };
-  for (const name of ["rsc", "with-rsc", "first", "then"]) add(constraint.attributes[name]);
-  for (const set of constraint.children) {
-    if (set.name !== "resource_set") continue;
-    for (const reference of set.children) add(reference.attributes["id"]);
-  }
+
+  for (const name of RESOURCE_ATTRIBUTES) add(constraint.attributes[name]);
+  for (const set of childrenNamed(constraint, "resource_set")) set.children.map(idOf).forEach(add);
   const pattern = constraint.attributes["rsc-pattern"];
-  if (pattern !== undefined) for (const id of matching(cib, pattern)) add(id);
+  if (pattern !== undefined) matching(cib, pattern).forEach(add);
   return ids;
 }
 
 function matching(cib: Element, pattern: string): string[] {
   const read = readResourcePattern(pattern);
-  if ("fault" in read) return [];
-  const resources = configSection(cib, "resources");
-  return (resources?.children ?? [])
-    .map((resource) => resource.attributes["id"] ?? "")
-    .filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
+  const ids = configSection(cib, "resources")?.children.map(idOf) ?? [];
+  return "fault" in read ? [] : ids.filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
 }
 
-function idsBelow(element: Element): string[] {
-  const { id } = element.attributes;
-  const isResource = ["primitive", "group", "clone", "master", "bundle"].includes(element.name);
-  return isResource && id !== undefined ? [id, ...element.children.flatMap(idsBelow)] : [];
+export const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
+
+/** Ids of a resource and its descendants. */
+export function idsBelow(resource: Element): string[] {
+  return [idOf(resource), ...resource.children.filter(isResource).flatMap(idsBelow)];
 }
 
-function neighbour(cib: Element, id: string): Neighbour | undefined {
-  const place = findResource(cib, id);
-  if ("refused" in place) return undefined;
-  const own = place.element.attributes["id"] ?? id;
-  const outer = place.parents.map((parent) => parent.attributes["id"] ?? "");
-  return { id: own, place, movable: outer[0] ?? own, ids: [...outer, ...idsBelow(place.element)] };
+function neighbourAt(place: ResourcePlace): Neighbour {
+  const { element, parents } = place;
+  const ids = [...parents.map(idOf), ...idsBelow(element)];
+  return { id: idOf(element), place, movable: idOf(parents[0] ?? element), ids, primitives: primitiveIds(element) };
 }
 
 /** The resource itself, then its neighbours by distance. Empty if it does not exist. */
 export function neighboursOf(cib: Element, id: string): Neighbour[] {
-  const first = neighbour(cib, id);
-  if (first === undefined) return [];
-  const found = new Map<string, Neighbour>([[first.id, first]]);
-  const constraints = constraintsOf(cib);
-  const ties = constraints
-    .filter(({ name }) => name === "rsc_colocation" || name === "rsc_order")
-    .map((constraint) => referencedIds(cib, constraint));
-  const waiting = [first];
-  while (waiting.length > 0 && found.size < MAX_NEIGHBOURS) {
-    const current = waiting.shift();
-    const group = current?.place.parents.find((parent) => parent.name === "group");
-    const beside = (group?.children ?? []).filter(({ name }) => name === "primitive");
-    const tied = ties.filter((ids) => current?.ids.some((one) => ids.has(one))).flatMap((ids) => [...ids]);
-    for (const other of [...beside.map(({ attributes }) => attributes["id"] ?? ""), ...tied]) {
-      const next = found.has(other) ? undefined : neighbour(cib, other);
-      if (next === undefined || first.ids.includes(next.id) || found.size >= MAX_NEIGHBOURS) continue;
-      found.set(next.id, next);
-      waiting.push(next);
+  const start = findResource(cib, id);
+  if ("refused" in start) return [];
+  const first = neighbourAt(start);
+  const ties = constraintsOf(cib).flatMap((constraint) => (isTie(constraint) ? [referencedIds(cib, constraint)] : []));
+
+  // The iteration includes what it adds.
+  const found = new Map([[first.id, first]]);
+  for (const { place, ids } of found.values()) {
+    const group = place.parents.find(({ name }) => name === "group");
+    const tied = ties.filter((tie) => ids.some((one) => tie.has(one))).flatMap((tie) => [...tie]);
+    for (const other of [...childrenNamed(group, "primitive").map(idOf), ...tied]) {
+      const next = resourcePlaces(cib).get(other);
+      if (next !== undefined && !found.has(other) && !first.ids.includes(other)) found.set(other, neighbourAt(next));
+      if (found.size === MAX_NEIGHBOURS) return [...found.values()];
     }
   }
   return [...found.values()];

@@ -13,13 +13,13 @@ import { configuredNodes } from "../../../../model/cib/sections.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { Reason, Schedule } from "../../result.ts";
-import type { Candidate } from "./candidate.ts";
 import { candidatesFor } from "./candidates.ts";
 import type { Effect } from "./effects.ts";
 import { Excerpts } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
 import { missingFenceDevice, pingObstacle } from "./obstacles.ts";
+import type { Candidate, ChangePart } from "./proposal.ts";
 import { editsOf, type Planner, Trials, weightOf } from "./trials.ts";
 
 /** A change with more parts is no longer small. */
@@ -45,15 +45,6 @@ export interface ChangeSearch {
   readonly maxTrials?: number;
   /** Find the side effects on all resources, even if that needs a full plan. */
   readonly thorough?: boolean;
-}
-
-/** One step for the operator. */
-export interface ChangePart {
-  readonly text: string;
-  readonly command?: string;
-  /** Id of the constraint that it deletes. */
-  readonly deletes?: string;
-  readonly edits: readonly CibEdit[];
 }
 
 /** A minimal change that reaches the goal. */

@@ -5,10 +5,10 @@ import { applyEdits } from "../../../../kernel/cib/edits.ts";
 import type { Element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
 import type { Schedule } from "../../result.ts";
-import type { Candidate } from "./candidate.ts";
 import { type Effect, effectsOf, harmOf, type Objective } from "./effects.ts";
 import type { Excerpt } from "./excerpt.ts";
 import { isReached } from "./goal.ts";
+import type { Candidate } from "./proposal.ts";
 
 export interface PlanOptions {
   readonly explain?: boolean;

@@ -1,0 +1,98 @@
+// Proposals to add, satisfy or delete constraints.
+
+import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../../kernel/messages.ts";
+import { CONSTRAINTS, configSection } from "../../../../model/cib/sections.ts";
+import { commandLine } from "../../../../model/command-line.ts";
+import { clearEdits, moveEdits, onlyNodeOf } from "../../../../model/edits/move.ts";
+import { stepTo } from "../../../../model/edits/plan.ts";
+import { isTrue } from "../../../../model/values/text.ts";
+import { referencedIds } from "./neighbours.ts";
+import { type Proposal, propose, type Subject } from "./proposal.ts";
+
+/** Moves and clears of one resource are mutually exclusive. */
+function asMove(id: string, proposals: readonly Proposal[]): Proposal[] {
+  return proposals.map((proposal) => ({ ...proposal, instead: `move ${id}` }));
+}
+
+export function prefer({ cib, movable: id, node: { name: to } }: Subject): Proposal[] {
+  const text = `prefer ${to} for ${id} with INFINITY`;
+  return asMove(id, propose(moveEdits(cib, id, { to }), text, ["resource", "move", id, to]));
+}
+
+export function preferPromoted({ cib, movable: id, node: { name: to } }: Subject): Proposal[] {
+  const text = `prefer ${to} for the promoted instance of ${id} with INFINITY`;
+  const edits = moveEdits(cib, id, { to, promoted: true });
+  return asMove(id, propose(edits, text, ["resource", "move", id, to, "--promoted"]));
+}
+
+export function ban({ cib, movable: id, node }: Subject, from = node.name): Proposal[] {
+  return propose(moveEdits(cib, id, { from }), `ban ${id} from ${from}`, ["resource", "move", id, "--from", from]);
+}
+
+/** For a resource that is pinned too strongly for a preference to move it. */
+export function banCurrentNode(subject: Subject): Proposal[] {
+  const { cib, movable, node } = subject;
+  const current = onlyNodeOf(cib, movable, false);
+  return "refused" in current || current.name === node.name ? [] : asMove(movable, ban(subject, current.name));
+}
+
+/** The constraints of one kind that name a neighbour. */
+function concerning({ cib, neighbours }: Subject, kind: string): Element[] {
+  return childrenNamed(configSection(cib, "constraints"), kind).filter((constraint) => {
+    const named = referencedIds(cib, constraint);
+    return neighbours.some(({ ids }) => ids.some((id) => named.has(id)));
+  });
+}
+
+function locationsInTheWay(subject: Subject): Element[] {
+  return concerning(subject, "rsc_location").filter(
+    ({ attributes: { node, score, "resource-discovery": discovery } }) =>
+      node !== subject.node.name || score?.startsWith("-") || discovery === "exclusive",
+  );
+}
+
+/** The resource of a location that `resource move` has made. */
+function movedBy({ attributes: { id = "", rsc } }: Element): string | undefined {
+  return /^cli-(ban|prefer)-/.test(id) ? rsc : undefined;
+}
+
+export function clearMoves(subject: Subject): Proposal[] {
+  const moved = new Set(locationsInTheWay(subject).flatMap((location) => movedBy(location) ?? []));
+  return [...moved].flatMap((id) =>
+    asMove(id, propose(clearEdits(subject.cib, id), `clear the moves of ${id}`, ["resource", "clear", id])),
+  );
+}
+
+export function deleteLocations(subject: Subject): Proposal[] {
+  return locationsInTheWay(subject).flatMap((location) => (movedBy(location) === undefined ? removal(location) : []));
+}
+
+export function deleteRelations(subject: Subject): Proposal[] {
+  return [...concerning(subject, "rsc_colocation"), ...concerning(subject, "rsc_order")].map(removal);
+}
+
+function removal(constraint: Element): Proposal {
+  const { id = "" } = constraint.attributes;
+  const edit: CibEdit = { edit: "delete", path: [...CONSTRAINTS, stepTo(constraint)] };
+  const text = `delete the ${constraint.name.replace("rsc_", "")} ${id}`;
+  return { edits: [edit], text, command: commandLine("constraint", "remove", id), deletes: id };
+}
+
+export function grantTickets(subject: Subject): Proposal[] {
+  const ids = new Set(concerning(subject, "rsc_ticket").flatMap(({ attributes }) => attributes["ticket"] ?? []));
+  const parent = [{ name: "status" }, { name: "tickets" }];
+  return [...ids].flatMap((id) => {
+    const state = childNamed(childNamed(childNamed(subject.cib, "status"), "tickets"), "ticket_state", id);
+    const set = (attributes: Element["attributes"]): CibEdit[] =>
+      state === undefined
+        ? [{ edit: "put", parent, element: element("ticket_state", { id, ...attributes }) }]
+        : [{ edit: "set", path: [...parent, stepTo(state)], attributes }];
+
+    const { granted, standby } = state?.attributes ?? {};
+    return [
+      ...propose(isTrue(granted) ? [] : set({ granted: "true" }), `grant the ticket ${id} to this site`),
+      ...propose(isTrue(standby) ? set({ standby: "false" }) : [], `take the ticket ${id} out of standby`),
+    ];
+  });
+}

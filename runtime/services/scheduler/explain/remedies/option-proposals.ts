@@ -1,0 +1,127 @@
+// Proposals to change meta attributes, cluster properties and capacities, one for each option.
+
+import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { groupBy } from "../../../../kernel/objects.ts";
+import { nodeAttributeEdits, propertyEdits } from "../../../../model/edits/cluster.ts";
+import { defaultsTarget, metaTarget } from "../../../../model/edits/meta.ts";
+import { deleteOption, type OptionTarget, readOption, setOption } from "../../../../model/edits/options.ts";
+import { stepTo } from "../../../../model/edits/plan.ts";
+import { startEdits, stopEdits } from "../../../../model/edits/resource.ts";
+import { isTrue } from "../../../../model/values/text.ts";
+import { type Proposal, propose, type Subject } from "./proposal.ts";
+
+/** Meta attributes that can keep a resource off a node, or pin it to another. */
+const BLOCKING = ["is-managed", "maintenance", "clone-max", "clone-node-max", "resource-stickiness", "multiple-active"];
+
+/** The meta attributes of a resource or of one of its ancestors. */
+interface Layer extends OptionTarget {
+  readonly id: string;
+}
+
+function layersOf({ place }: Subject): Layer[] {
+  const outer = place.parents.map((element, i) => ({ element, path: place.path.slice(0, i - place.parents.length) }));
+  return [place, ...outer].map((layer) => ({ id: layer.element.attributes["id"] ?? "", ...metaTarget(layer) }));
+}
+
+function deleteMeta(layer: Layer, option: string): Proposal[] {
+  const text = `delete ${option}=${readOption(layer, option)} of ${layer.id}`;
+  return propose(deleteOption(layer, option), text, ["resource", "update", layer.id, "--meta", `${option}=`]);
+}
+
+export function stop({ cib, id }: Subject): Proposal[] {
+  return propose(stopEdits(cib, id), `stop ${id} (target-role)`, ["resource", "stop", id]);
+}
+
+function start(cib: Element, layer: Layer): Proposal[] {
+  const role = readOption(layer, "target-role")?.toLowerCase();
+  if (role !== undefined && role !== "stopped") return [];
+  const started = startEdits(cib, layer.id);
+  const edits = "refused" in started ? deleteOption(layer, "target-role") : started;
+  return propose(edits, `let ${layer.id} run (target-role)`, ["resource", "start", layer.id]);
+}
+
+/** Lifts each meta attribute that stops or pins the resource. */
+export function release(subject: Subject): Proposal[] {
+  return layersOf(subject).flatMap((layer) => [
+    ...start(subject.cib, layer),
+    ...BLOCKING.flatMap((option) => deleteMeta(layer, option)),
+  ]);
+}
+
+export function allowPromotion(subject: Subject): Proposal[] {
+  return layersOf(subject)
+    .filter((layer) => !/^(started|promoted)$/i.test(readOption(layer, "target-role") ?? "started"))
+    .flatMap((layer) => deleteMeta(layer, "target-role"));
+}
+
+/** Empty unless the layer is a clone. */
+function raiseInClone(cib: Element, layer: Layer, option: string, oldName = option): Proposal[] {
+  const name = readOption(layer, oldName) === undefined ? option : oldName;
+  const more = Number(readOption(layer, name) ?? 1) + 1;
+  if (Number.isNaN(more) || (layer.owner?.name !== "clone" && layer.owner?.name !== "master")) return [];
+  const command = ["resource", "update", layer.id, "--meta", `${name}=${more}`];
+  return propose(setOption(cib, layer, name, `${more}`), `raise ${name} of ${layer.id} to ${more}`, command);
+}
+
+/** Empty unless the layer is a bundle. */
+function raiseInBundle({ id, owner, path }: Layer, option: string, oldName = option): Proposal[] {
+  const engine = owner?.children.find(({ attributes }) => attributes["replicas"] !== undefined);
+  if (engine === undefined) return [];
+  const name = engine.attributes[oldName] === undefined ? option : oldName;
+  const more = Number(engine.attributes[name] ?? 0) + 1;
+  const text = `raise ${name === "replicas" ? "the replicas" : name} of ${id} to ${more}`;
+  return propose([{ edit: "set", path: [...path, stepTo(engine)], attributes: { [name]: `${more}` } }], text);
+}
+
+export function moreInstances(subject: Subject): Proposal[] {
+  const proposals = layersOf(subject).flatMap((layer) => [
+    ...raiseInBundle(layer, "replicas"),
+    ...(readOption(layer, "clone-max") === undefined ? [] : raiseInClone(subject.cib, layer, "clone-max")),
+    // Anonymous instances cannot share a node.
+    ...(isTrue(readOption(layer, "globally-unique")) ? raiseInClone(subject.cib, layer, "clone-node-max") : []),
+  ]);
+  return proposals.map((proposal) => ({ ...proposal, widens: true }));
+}
+
+/** Not every service tolerates more promoted instances. */
+export function morePromoted(subject: Subject): Proposal[] {
+  return layersOf(subject).flatMap((layer) => [
+    ...raiseInBundle(layer, "promoted-max", "masters"),
+    ...raiseInClone(subject.cib, layer, "promoted-max", "master-max"),
+    ...raiseInClone(subject.cib, layer, "promoted-node-max", "master-node-max"),
+  ]);
+}
+
+export function deleteDefaults({ cib }: Subject): Proposal[] {
+  const defaults = defaultsTarget(cib);
+  return ["target-role", ...BLOCKING].flatMap((option) => {
+    const text = `delete the default ${option}=${readOption(defaults, option)} of all resources`;
+    return propose(deleteOption(defaults, option), text, ["defaults", "delete", option]);
+  });
+}
+
+export function deleteProperties(...names: readonly string[]): (subject: Subject) => Proposal[] {
+  return ({ cib }) =>
+    names.flatMap((name) =>
+      propose(propertyEdits(cib, name, undefined, true), `delete the property ${name}`, ["property", "delete", name]),
+    );
+}
+
+function utilizationIn(part: Element | undefined): { readonly name: string; readonly amount: number }[] {
+  const own = childrenNamed(part, "utilization")
+    .flatMap((set) => childrenNamed(set, "nvpair"))
+    .map(({ attributes: { name = "", value = "" } }) => ({ name, amount: Number.parseInt(value, 10) || 0 }));
+  return [...own, ...(part?.children.flatMap(utilizationIn) ?? [])];
+}
+
+/** Raises the node's capacity by what the resource and its neighbours need. */
+export function moreCapacity({ cib, node, neighbours }: Subject): Proposal[] {
+  const needs = neighbours.flatMap(({ place }) => utilizationIn(place.element));
+  return [...groupBy(needs, ({ name }) => name)].flatMap(([name, uses]) => {
+    const now = utilizationIn(node.element).find((capacity) => capacity.name === name)?.amount ?? 0;
+    const value = String(uses.reduce((sum, { amount }) => sum + amount, now));
+    const text = `raise the capacity ${name} of ${node.name} from ${now} to ${value}, if the machine has that much`;
+    const edits = nodeAttributeEdits(cib, node.name, name, value, "capacity");
+    return propose(edits, text, ["attribute", "set", node.name, name, value, "--utilization"]);
+  });
+}
