@@ -8,7 +8,7 @@ import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";
 import { type ReportLine, reportLines } from "../services/scheduler/explain/format-report.ts";
-import type { Planned } from "../services/scheduler/explain/remedies/searches.ts";
+import type { Planned } from "../services/scheduler/explain/remedies/smallest-change.ts";
 import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import type { Connection } from "./connection.ts";

@@ -11,7 +11,7 @@ import { resourcePlaces } from "../../../model/edits/plan.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Schedule } from "../result.ts";
 import { type Effect, effectsOf } from "./remedies/effects.ts";
-import type { Planner } from "./remedies/trials.ts";
+import type { Planner } from "./remedies/smallest-change.ts";
 
 /** Ends all maintenance: of the cluster, of nodes and of resources. */
 function endingEdits(cib: Element): CibEdit[] {

@@ -10,7 +10,8 @@ import { type NodeView, nodeView } from "./node-view.ts";
 import type { Effect } from "./remedies/effects.ts";
 import { type Goal, isPromotable } from "./remedies/goal.ts";
 import { firstMissing, MAX_NODES, remedyFor } from "./remedies/remedy.ts";
-import { type ChangeReport, type Planned, Searches } from "./remedies/searches.ts";
+import { type ChangeReport, createSearches, type Searches } from "./remedies/searches.ts";
+import type { Planned } from "./remedies/smallest-change.ts";
 
 /** Without a resource or node, everything is explained. */
 export interface ReportRequest extends Planned {
@@ -78,7 +79,7 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
     (sum, one) => sum + others(one).reduce((count, each) => count + goals(one, each).length, 0),
     0,
   );
-  const searches = new Searches(request, plan, request.brief ? MAX_NODES : pairs);
+  const searches = createSearches(request, plan, request.brief ? MAX_NODES : pairs);
   const concerned = (action: ActionExplanation) =>
     node !== undefined && resource === undefined
       ? sameText(action.node, node)
@@ -97,7 +98,7 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
     instances,
     nodeActions: (plan.explanation?.nodeActions ?? []).filter(concerned),
     ...(node === undefined || resource !== undefined ? {} : { nodeView: nodeView(node, all) }),
-    unanswered: searches.unanswered,
+    unanswered: searches.skipped.size,
     afterMaintenance: afterMaintenance(cib, plan, request.schedule).filter(
       (effect) => resource === undefined || (effect.resource !== undefined && ids?.has(effect.resource) === true),
     ),

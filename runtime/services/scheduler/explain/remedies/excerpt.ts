@@ -3,208 +3,134 @@
 // fewer resources.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
-import { baseId } from "../../../../model/cib/resources.ts";
-import { mapChildren } from "../../../../model/cib/sections.ts";
+import { append, groupBy } from "../../../../kernel/objects.ts";
+import { baseId, primitivesIn } from "../../../../model/cib/resources.ts";
+import { configSection, constraintsOf, filterChildren, mapChildren } from "../../../../model/cib/sections.ts";
 import { historiesOf } from "../../../../model/history/entries.ts";
-import { referencedIds } from "./neighbours.ts";
+import { idOf, idsBelow, isTie, referencedIds } from "./neighbours.ts";
 
 export interface Excerpt {
   readonly cib: Element;
-  /** Nothing was left out. */
-  readonly whole: boolean;
   /** The fraction of the resources included. */
   readonly share: number;
 }
 
-interface Entry {
-  readonly element: Element;
-  readonly ids: readonly string[];
-  /** Included in every excerpt. */
-  readonly general: boolean;
+/** Indexes a CIB once, and returns the function that gives a resource's excerpt. */
+export function excerptsOf(cib: Element): (resource: string) => Excerpt {
+  const whole = { cib, share: 1 };
+  const resources = configSection(cib, "resources");
+  if (resources === undefined || isIndivisible(cib)) return () => whole;
+
+  const index = indexOf(cib, resources);
+  const general = generalResources(cib, resources);
+  const known = new Map<Element, Excerpt>();
+  return (resource) => {
+    const owner = index.owners.get(resource) ?? index.owners.get(baseId(resource));
+    if (owner === undefined) return whole;
+    const cached = known.get(owner);
+    if (cached !== undefined) return cached;
+
+    // The iteration includes what it adds.
+    const tied = new Set([owner]);
+    for (const member of tied) for (const other of index.links.get(member) ?? []) tied.add(other);
+    const kept = new Set([...general, ...tied]);
+    const share = kept.size / resources.children.length;
+    const excerpt = share === 1 ? whole : { cib: slice(cib, index, kept), share };
+    for (const member of tied) known.set(member, excerpt);
+    return excerpt;
+  };
 }
 
-/** A node's resource histories by id, with their positions. */
-interface History {
-  readonly byId: ReadonlyMap<string, readonly (readonly [place: number, entry: Element])[]>;
-  /** Histories of orphaned and implicit bundle resources. */
-  readonly others: readonly (readonly [place: number, entry: Element])[];
+function contains(part: Element | undefined, test: (attributes: Element["attributes"]) => boolean): boolean {
+  return part !== undefined && (test(part.attributes) || part.children.some((child) => contains(child, test)));
 }
 
-const TIES: ReadonlySet<string> = new Set(["rsc_colocation", "rsc_order"]);
-
-function idsBelow(part: Element): string[] {
-  const own = part.attributes["id"];
-  const below = part.children.filter(({ name }) => ["primitive", "group", "clone", "master"].includes(name));
-  return [...(own === undefined ? [] : [own]), ...below.flatMap(idsBelow)];
+/** Where capacity counts, any resource may affect any other. Leaving out a resource could also break an id-ref into it. */
+function isIndivisible(cib: Element): boolean {
+  const properties = configSection(cib, "crm_config");
+  const isBalanced = contains(properties, ({ name, value }) => name === "placement-strategy" && value !== "default");
+  return isBalanced || contains(childNamed(cib, "configuration"), (attributes) => "id-ref" in attributes);
 }
 
-/** True if an nvpair with that name (and value, if given) is anywhere below. */
-function hasPair(part: Element, name: string, value?: string): boolean {
-  const { attributes } = part;
-  if (part.name === "nvpair" && attributes["name"] === name && (value === undefined || attributes["value"] === value)) {
-    return true;
-  }
-  return part.children.some((child) => hasPair(child, name, value));
-}
-
-/** Leaving out a resource could break an id-ref into it. */
-function hasReferences(part: Element | undefined): boolean {
-  return part !== undefined && (part.attributes["id-ref"] !== undefined || part.children.some(hasReferences));
-}
-
-function failed({ attributes }: Element): boolean {
+function hasFailed({ attributes }: Element): boolean {
   const wanted = /^\d+:\d+:(\d+):/.exec(attributes["transition-key"] ?? "")?.[1];
   const result = attributes["rc-code"] ?? "0";
   return wanted === undefined ? !["0", "7", "8"].includes(result) : result !== wanted;
 }
 
-/** The attributes of a resource's primitives, merged with their templates'. */
-function primitivesBelow(part: Element, templates: ReadonlyMap<string, Element>): Element["attributes"][] {
-  if (part.name !== "primitive") return part.children.flatMap((child) => primitivesBelow(child, templates));
-  return [{ ...templates.get(part.attributes["template"] ?? "")?.attributes, ...part.attributes }];
+/** The top-level resources and templates that every excerpt includes. */
+function generalResources(cib: Element, resources: Element): Element[] {
+  const histories = childrenNamed(childNamed(cib, "status"), "node_state").flatMap(historiesOf);
+  const failed = new Set(histories.filter((one) => one.children.some(hasFailed)).map((one) => baseId(idOf(one))));
+  const templates = new Map(childrenNamed(resources, "template").map((template) => [idOf(template), template]));
+  const withAgent = (key: string, wanted: string) => (top: Element) =>
+    primitivesIn(top).some(
+      ({ attributes }) => (attributes[key] ?? templates.get(attributes["template"] ?? "")?.attributes[key]) === wanted,
+    );
+
+  const tops = resources.children;
+  const devices = tops.filter(withAgent("class", "stonith"));
+  return [
+    ...templates.values(),
+    // One fence device must remain, so that fencing is possible.
+    ...(contains(resources, ({ value }) => value === "unfencing") ? devices : devices.slice(0, 1)),
+    ...tops.filter(withAgent("type", "remote")),
+    ...tops.filter((top) => contains(top, ({ name }) => name === "remote-node")),
+    ...tops.filter((top) => idsBelow(top).some((id) => failed.has(id))),
+  ];
 }
 
-export class Excerpts {
-  readonly #cib: Element;
-  readonly #entries: readonly Entry[] = [];
-  readonly #owner = new Map<string, number>();
-  /** Union-find forest of the entries that constraints tie together. */
-  readonly #tied: number[] = [];
-  readonly #histories = new Map<Element, History>();
-  readonly #constraints: readonly { readonly element: Element; readonly ids: readonly string[] }[] = [];
-  readonly #known = new Map<number, Excerpt>();
-  /** Set if any resource may affect any other. */
-  readonly #indivisible: boolean;
+interface Index {
+  /** The top-level resource of each id. */
+  readonly owners: ReadonlyMap<string, Element>;
+  /** Enough of the ties between top-level resources to connect those of each constraint. */
+  readonly links: ReadonlyMap<Element, readonly Element[]>;
+  /** The ids that each constraint names. */
+  readonly named: ReadonlyMap<Element, readonly string[]>;
+  /** For each node state, its histories with their positions, by owner. Orphans and a bundle's implicit resources have none. */
+  readonly histories: ReadonlyMap<Element, ReadonlyMap<Element | undefined, readonly [number, Element][]>>;
+}
 
-  constructor(cib: Element) {
-    this.#cib = cib;
-    const configuration = childNamed(cib, "configuration");
-    const resources = childNamed(configuration, "resources");
-    const options = childNamed(configuration, "crm_config");
-    const balanced =
-      options !== undefined &&
-      hasPair(options, "placement-strategy") &&
-      !hasPair(options, "placement-strategy", "default");
-    this.#indivisible = balanced || hasReferences(configuration) || resources === undefined;
-    if (this.#indivisible || resources === undefined) return;
-    const broken = this.#failedIds();
-    const unfencing = hasPair(resources, "provides", "unfencing") || hasPair(resources, "requires", "unfencing");
-    const templates = new Map(
-      childrenNamed(resources, "template").map((element) => [element.attributes["id"] ?? "", element]),
-    );
-    let device = false;
-    this.#entries = resources.children.map((element) => {
-      const ids = idsBelow(element);
-      const primitives = primitivesBelow(element, templates);
-      const isDevice = primitives.some((attributes) => attributes["class"] === "stonith");
-      // One fence device must remain, so that fencing is possible.
-      const needed = isDevice && (unfencing || !device);
-      device ||= isDevice;
-      const connects = primitives.some(({ type }) => type === "remote") || hasPair(element, "remote-node");
-      const general = needed || connects || element.name === "template" || ids.some((id) => broken.has(id));
-      return { element, ids, general };
-    });
-    this.#entries.forEach(({ ids }, i) => {
-      this.#tied.push(i);
-      for (const id of ids) this.#owner.set(id, i);
-    });
-    this.#constraints = (childNamed(configuration, "constraints")?.children ?? []).map((element) => ({
-      element,
-      ids: [...referencedIds(cib, element)],
-    }));
-    for (const { element, ids } of this.#constraints) if (TIES.has(element.name)) this.#tie(ids);
-    for (const state of childNamed(cib, "status")?.children ?? []) this.#histories.set(state, this.#historyOf(state));
-  }
+function indexOf(cib: Element, resources: Element): Index {
+  const owners = new Map(resources.children.flatMap((top) => idsBelow(top).map((id) => [id, top])));
+  const named = new Map(constraintsOf(cib).map((constraint) => [constraint, [...referencedIds(cib, constraint)]]));
 
-  #failedIds(): ReadonlySet<string> {
-    const ids = new Set<string>();
-    for (const state of childNamed(this.#cib, "status")?.children ?? []) {
-      for (const entry of historiesOf(state)) {
-        if (entry.children.some(failed)) ids.add(baseId(entry.attributes["id"] ?? ""));
-      }
-    }
-    return ids;
-  }
-
-  #historyOf(state: Element): History {
-    const byId = new Map<string, (readonly [number, Element])[]>();
-    const others: (readonly [number, Element])[] = [];
-    historiesOf(state).forEach((entry, place) => {
-      const id = baseId(entry.attributes["id"] ?? "");
-      if (!this.#owner.has(id)) others.push([place, entry]);
-      else byId.set(id, [...(byId.get(id) ?? []), [place, entry]]);
-    });
-    return { byId, others };
-  }
-
-  #first(entry: number): number {
-    let at = entry;
-    for (let next = this.#tied[at] ?? at; next !== at; next = this.#tied[at] ?? at) at = next;
-    return at;
-  }
-
-  #tie(ids: readonly string[]): void {
-    const [one, ...others] = ids.flatMap((id) => this.#owner.get(id) ?? []).map((entry) => this.#first(entry));
-    if (one === undefined) return;
+  const links = new Map<Element, Element[]>();
+  for (const [constraint, ids] of named) {
+    const [first, ...others] = ids.flatMap((id) => owners.get(id) ?? []);
+    if (first === undefined || !isTie(constraint)) continue;
     for (const other of others) {
-      const [low, high] = [
-        Math.min(this.#first(one), this.#first(other)),
-        Math.max(this.#first(one), this.#first(other)),
-      ];
-      this.#tied[high] = low;
+      append(links, first, other);
+      append(links, other, first);
     }
   }
 
-  of(resource: string): Excerpt {
-    const owner = this.#owner.get(resource) ?? this.#owner.get(baseId(resource));
-    if (this.#indivisible || owner === undefined) return { cib: this.#cib, whole: true, share: 1 };
-    const first = this.#first(owner);
-    const known = this.#known.get(first);
-    if (known !== undefined) return known;
-    const kept = this.#entries.filter(({ general }, i) => general || this.#first(i) === first);
-    const whole = kept.length === this.#entries.length;
-    const sliced = whole ? this.#cib : this.#without(kept);
-    const excerpt = { cib: sliced, whole, share: kept.length / this.#entries.length };
-    this.#known.set(first, excerpt);
-    return excerpt;
-  }
+  const byOwner = (state: Element) => groupBy(historiesOf(state).entries(), ([, one]) => owners.get(baseId(idOf(one))));
+  const histories = new Map(childNamed(cib, "status")?.children.map((state) => [state, byOwner(state)]));
+  return { owners, links, named, histories };
+}
 
-  #without(kept: readonly Entry[]): Element {
-    const ids = new Set(kept.flatMap((entry) => entry.ids));
-    const isKept = (id: string | undefined) => id === undefined || ids.has(id) || !this.#owner.has(id);
-    const fewer = (part: Element): Element => {
-      const children = part.children.filter(
-        (child) => !["resource_ref", "obj_ref"].includes(child.name) || isKept(child.attributes["id"]),
-      );
-      return withChildren(
-        part,
-        children.map((child) => (child.name === "resource_set" ? fewer(child) : child)),
-      );
-    };
-    const constraints = this.#constraints
-      .filter(({ element, ids: meant }) => (TIES.has(element.name) ? meant.every(isKept) : meant.some(isKept)))
-      .map(({ element }) => (element.children.length === 0 ? element : fewer(element)));
-    const section = (part: Element): Element => {
-      if (part.name === "resources")
-        return withChildren(
-          part,
-          kept.map(({ element }) => element),
-        );
-      if (part.name === "constraints") return withChildren(part, constraints);
-      return part.name === "tags" ? withChildren(part, part.children.map(fewer)) : part;
-    };
-    const state = (part: Element): Element => {
-      const history = this.#histories.get(part);
-      if (history === undefined) return part;
-      const entries = [...history.others, ...[...ids].flatMap((id) => history.byId.get(id) ?? [])]
-        .sort(([one], [other]) => one - other)
-        .map(([, entry]) => entry);
-      const replace = (parent: Element, name: string, make: (child: Element) => Element): Element =>
-        mapChildren(parent, (child) => (child.name === name ? make(child) : child));
-      return replace(part, "lrm", (lrm) => replace(lrm, "lrm_resources", (list) => withChildren(list, entries)));
-    };
-    return mapChildren(this.#cib, (part) =>
-      withChildren(part, part.children.map(part.name === "status" ? state : section)),
-    );
-  }
+function slice(cib: Element, { owners, named, histories }: Index, kept: ReadonlySet<Element>): Element {
+  const ids = new Set([...kept].flatMap(idsBelow));
+  const isKept = (id: string) => ids.has(id) || !owners.has(id);
+  const stays = (part: Element) => {
+    const meant = named.get(part);
+    if (meant !== undefined) return isTie(part) ? meant.every(isKept) : meant.some(isKept);
+    return (part.name !== "resource_ref" && part.name !== "obj_ref") || isKept(idOf(part));
+  };
+  const pruned = (part: Element): Element => mapChildren(filterChildren(part, stays), pruned);
+
+  const sliced = (part: Element): Element => {
+    if (part.name === "resources") return filterChildren(part, (top) => kept.has(top));
+    if (part.name === "constraints" || part.name === "tags") return pruned(part);
+    if (part.name !== "node_state") return part;
+
+    const entries = [undefined, ...kept]
+      .flatMap((owner) => histories.get(part)?.get(owner) ?? [])
+      .sort(([one], [other]) => one - other)
+      .map(([, entry]) => entry);
+    const replaced = (list: Element) => (list.name === "lrm_resources" ? withChildren(list, entries) : list);
+    return mapChildren(part, (child) => mapChildren(child, replaced));
+  };
+  return mapChildren(cib, (half) => mapChildren(half, sliced));
 }

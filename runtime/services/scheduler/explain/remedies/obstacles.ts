@@ -1,11 +1,11 @@
-// Obstacles that must not be configured away: a missing fence device, and a rule that waits for a ping result. The search gives advice for them instead of a
-// change.
+// Obstacles that must not be configured away: a missing quorum or fence device, and a rule that waits for a ping result. The search gives advice for them
+// instead of a change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../../model/cib/node-attributes.ts";
-import { propertiesIn } from "../../../../model/cib/properties.ts";
+import { propertiesIn, propertiesOf } from "../../../../model/cib/properties.ts";
 import {
   fenceDevicesOf,
   isResource,
@@ -16,16 +16,26 @@ import {
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
+import { isTrue } from "../../../../model/values/text.ts";
 import type { Reason, Schedule } from "../../result.ts";
 import { byPrimitive } from "./goal.ts";
+import type { ChangePart } from "./proposal.ts";
 
-/** The codes of these reasons. Their texts are whole sentences. */
+/** The codes of the reasons whose texts are whole sentences. */
 export const OBSTACLES: ReadonlySet<string> = new Set([
   "fence-device-needed",
   "ping-failed",
   "ping-pending",
   "ping-stopped",
 ]);
+
+/** A partition without quorum accepts no changes. */
+export function missingQuorum(cib: Element): Reason | undefined {
+  const policy = propertiesOf(cib, lastWritten(cib)).noQuorumPolicy;
+  if (isTrue(cib.attributes["have-quorum"]) || policy === "ignore") return undefined;
+  const text = "this partition has no quorum, and without it nothing can be changed. Start the nodes that are missing";
+  return { code: "no-quorum", text };
+}
 
 /** Undefined when there is a device, or fencing is disabled. */
 export function missingFenceDevice(cib: Element): Reason | undefined {
@@ -35,19 +45,14 @@ export function missingFenceDevice(cib: Element): Reason | undefined {
   return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
 }
 
-export interface FoundChange {
-  readonly resource: string;
-  readonly node: string;
-  /** Ids of the constraints that it deletes. */
-  readonly deleted: readonly string[];
-}
-
 /** Undefined when the change deletes no rule about a ping result. */
 export function pingObstacle(
   cib: Element,
   plan: Schedule,
-  { resource, node, deleted }: FoundChange,
+  { resource, node }: { readonly resource: string; readonly node: string },
+  change: readonly ChangePart[],
 ): Reason | undefined {
+  const deleted = change.flatMap(({ deletes }) => deletes ?? []);
   const configuration = configurationAt(cib, lastWritten(cib));
   const place = findAnyNode(cib, node);
   if (deleted.length === 0 || "refused" in place) return undefined;
@@ -65,12 +70,10 @@ export function pingObstacle(
       return { code: "ping-failed", text, ...about };
     }
     const placements = byPrimitive(plan).get(ping)?.placements ?? [];
-    if (placements.some((one) => one.node === node && one.role !== "Stopped"))
-      return {
-        code: "ping-pending",
-        text: `${resource} is waiting for the first ping result (${attribute}).`,
-        ...about,
-      };
+    if (placements.some((one) => one.node === node)) {
+      const text = `${resource} is waiting for the first ping result (${attribute}).`;
+      return { code: "ping-pending", text, ...about };
+    }
     const text = `${resource} needs a ping result (${attribute}), but ${ping} does not run on ${node}. See why: ${commandLine("resource", "why", ping)}`;
     return { code: "ping-stopped", text, ...about };
   }

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
-import type { PlanOptions } from "../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
+import type { PlanOptions } from "../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import { explainReport } from "../../../../../runtime/services/scheduler/explain/report.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
