@@ -5,7 +5,7 @@ import { compareText } from "../../../model/values/text.ts";
 import { keyOf, keyUnder } from "../graph/names.ts";
 import type { Edge, Plan, Task } from "../order/plan.ts";
 import type { Rule } from "../order/rules.ts";
-import type { ActionExplanation, Reason, WaitExplanation } from "../result.ts";
+import type { ActionExplanation, InstanceExplanation, Reason, WaitExplanation } from "../result.ts";
 import type { Decisions } from "./decisions.ts";
 import { blockReasons, impliedReason, taskReason } from "./reasons/tasks.ts";
 
@@ -34,6 +34,15 @@ export function explainAction(outcome: Outcome, task: Task): ActionExplanation {
     because: reason === undefined ? [] : [reason],
     waitsFor: waitsOf(outcome, task),
   };
+}
+
+export function isBlocked({ actions }: InstanceExplanation, wanted: string): boolean {
+  return actions.some(({ operation, state }) => operation === wanted && state === "blocked");
+}
+
+/** True if one of these operations is planned or implied. */
+export function does({ actions }: InstanceExplanation, ...wanted: readonly string[]): boolean {
+  return actions.some(({ operation, state }) => wanted.includes(operation) && state !== "blocked");
 }
 
 /** An instance's key has its number, which the graph's key lacks for an anonymous copy. */

@@ -1,6 +1,8 @@
 // Describes how a plan disrupts running resources and why, one sentence each, for the event history.
 
-import type { ActionExplanation, InstanceExplanation, Reason, Schedule } from "../result.ts";
+import { given } from "../../../kernel/objects.ts";
+import type { InstanceExplanation, Reason, Schedule } from "../result.ts";
+import { does } from "./action-explanation.ts";
 
 /** Further ones are only counted. */
 const MAX_LISTED = 100;
@@ -14,9 +16,7 @@ export interface Disturbance {
 
 /** Fencing causes that mean the node stopped responding. */
 const LOST: ReadonlySet<string> = new Set(["node-lost", "manager-lost"]);
-const STOPS: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
-const STARTS: ReadonlySet<string> = new Set(["start", "migrate_to"]);
-const REPORTED: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
+const REPORTED: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "start", "promote"]);
 
 /** The plan must have been computed with `explain`. */
 export function disturbances(plan: Schedule): Disturbance[] {
@@ -34,27 +34,26 @@ export function disturbances(plan: Schedule): Disturbance[] {
 function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string | undefined>): Disturbance[] {
   const { resource, activeOn } = instance;
   const actions = instance.actions.filter(({ operation, state }) => REPORTED.has(operation) && state !== "blocked");
-  if (!actions.some(({ operation }) => STOPS.has(operation))) return [];
+  if (!does(instance, "stop", "demote", "migrate_to")) return [];
   // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
   const [from = instance.node] = activeOn;
   // It may be assigned to a node where its start is blocked.
-  const to = actions.some(({ operation }) => STARTS.has(operation)) ? instance.node : undefined;
+  const to = does(instance, "start", "migrate_to") ? instance.node : undefined;
   const why = because?.state === "implied" ? `, because ${from} is to be fenced` : reasonText(because?.because[0]);
   const isFailover = lost.has(from) && to !== undefined && to !== from;
   const text = isFailover
     ? `${resource} fails over from ${from} to ${to}: ${from} stopped responding`
-    : `${resource} ${formatDisturbance(actions, from, to)}${why}`;
-  return [{ text, resource, ...(from === undefined ? {} : { node: from }) }];
+    : `${resource} ${formatDisturbance(instance, from, to)}${why}`;
+  return [given({ text, resource, node: from })];
 }
 
-function formatDisturbance(actions: readonly ActionExplanation[], from?: string, to?: string): string {
-  const does = (operation: string) => actions.some((action) => action.operation === operation);
-  if (does("stop") || does("migrate_to")) {
+function formatDisturbance(instance: InstanceExplanation, from?: string, to?: string): string {
+  if (does(instance, "stop", "migrate_to")) {
     if (to === undefined) return `is stopped on ${from}`;
     return to === from ? `is restarted on ${to}` : `is moved from ${from} to ${to}`;
   }
-  return does("promote") ? `is demoted and promoted on ${from}` : `is demoted on ${from}`;
+  return does(instance, "promote") ? `is demoted and promoted on ${from}` : `is demoted on ${from}`;
 }
 
 function reasonText(reason: Reason | undefined): string {

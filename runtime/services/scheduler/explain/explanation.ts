@@ -1,6 +1,6 @@
 // The explanation of a plan: for each instance, why its node was chosen, why the others were not, and its actions.
 
-import { given } from "../../../kernel/objects.ts";
+import { append, given } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
 import type { ClusterExplanation, InstanceExplanation, NodeExplanation } from "../result.ts";
@@ -10,18 +10,12 @@ import { scoreSteps, whyHere, whyNotHere, whyNowhere } from "./reasons/placement
 import { type Question, scoreOn } from "./reasons/sources.ts";
 
 /** Probes, monitors and notifications are too many to be listed. */
-const LISTED_CHORES: ReadonlySet<Task["kind"]> = new Set([
-  "cancel",
-  "clear-failures",
-  "delete-history",
-  "release-lock",
-]);
+const LISTED_CHORES: readonly Task["kind"][] = ["cancel", "clear-failures", "delete-history", "release-lock"];
 
 export function explainCluster(outcome: Outcome): ClusterExplanation {
   const chores = new Map<Instance, Task[]>();
   for (const task of outcome.plan.tasks) {
-    if ("instance" in task && LISTED_CHORES.has(task.kind))
-      chores.set(task.instance, [...(chores.get(task.instance) ?? []), task]);
+    if ("instance" in task && LISTED_CHORES.includes(task.kind)) append(chores, task.instance, task);
   }
 
   return {

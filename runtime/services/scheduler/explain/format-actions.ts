@@ -16,7 +16,7 @@ export function actionText(actions: readonly ActionExplanation[]): string {
   return actions.map(({ operation, node }) => (node === undefined ? operation : `${operation} on ${node}`)).join(", ");
 }
 
-export function waitsText(waits: readonly WaitExplanation[]): string | undefined {
+export function waitsText(waits: readonly WaitExplanation[]): string {
   const probes = waits.filter(({ operation }) => operation === "monitor");
   const others = waits.filter(({ operation }) => operation !== "monitor");
   const texts = others.slice(0, MAX_NAMED).map(waitText);
@@ -26,7 +26,7 @@ export function waitsText(waits: readonly WaitExplanation[]): string | undefined
     const constraints = [...new Set(probes.flatMap(({ constraint }) => constraint ?? []))];
     texts.push(`probes on ${nodes}${constraints.length === 0 ? "" : ` (order ${constraints.join(", ")})`}`);
   }
-  return texts.length === 0 ? undefined : texts.join("; ");
+  return texts.join("; ");
 }
 
 function waitText({ operation, resource, node, code, constraint }: WaitExplanation): string {

@@ -1,7 +1,9 @@
 // Merges reasons that apply to several nodes: "n2 and n3 are offline".
 
+import { groupBy } from "../../../kernel/objects.ts";
 import type { Reason } from "../result.ts";
-import type { InstanceReport, NodeReport } from "./report.ts";
+import type { NodeReport } from "./remedies/searches.ts";
+import type { InstanceReport } from "./report.ts";
 
 const NODE = "\u0001";
 
@@ -17,26 +19,18 @@ function pattern(reason: Reason): string {
   return sentence.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), NODE);
 }
 
-/** Pluralises the predicate; undefined if the node is not the subject. */
-function inPlural(text: string): string | undefined {
-  const [, verb = "", rest = ""] = new RegExp(`^${NODE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
-  if (verb === "") return undefined;
-  const more = rest
+/** One sentence for reasons with the same pattern. If it begins with the node, it gets a plural `subject`. */
+function commonText(first: Reason, reasons: readonly Reason[], subject: string): string {
+  const text = pattern(first);
+  const [, verb, rest = ""] = new RegExp(`^${NODE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
+  const plural = rest
     .replace(/ or is /, " or are ")
     .replace(/, and has /, ", and have ")
     .replace(/^a remote or guest node, /, "remote or guest nodes, ");
-  return `${PLURAL[verb]} ${more}`;
-}
+  const sentence = verb === undefined ? text : `${subject} ${PLURAL[verb]} ${plural}`;
 
-function filled(text: string, reasons: readonly Reason[]): string {
-  const names = joined(reasons.flatMap(({ node }) => node ?? []));
-  const plural = inPlural(text);
-  return `${plural === undefined ? text : `${NODE} ${plural}`}${idsOf(reasons)}`.replaceAll(NODE, names);
-}
-
-function idsOf(reasons: readonly Reason[]): string {
   const ids = [...new Set(reasons.flatMap((reason) => ownId(reason) ?? []))];
-  return ids.length === 0 ? "" : ` (${ids.join(", ")})`;
+  return ids.length === 0 ? sentence : `${sentence} (${ids.join(", ")})`;
 }
 
 /** The element id at the end of a reason's text. */
@@ -49,22 +43,13 @@ function joined(names: readonly string[]): string {
 }
 
 export function mergedReasons(reasons: readonly Reason[]): Reason[] {
-  const groups = new Map<string, Reason[]>();
-  for (const reason of reasons) {
-    const key = reason.because === undefined ? `${reason.code} ${pattern(reason)}` : `${groups.size} ${reason.text}`;
-    const list = groups.get(key);
-    if (list === undefined) groups.set(key, [reason]);
-    else if (!list.some((one) => one.text === reason.text)) list.push(reason);
-  }
-  return [...groups.values()].flatMap((list) => {
+  const groups = groupBy(reasons, (reason) => (reason.because ? reason : `${reason.code} ${pattern(reason)}`));
+  return [...groups.values()].flatMap((group) => {
+    const list = group.filter((reason) => reason === group.find(({ text }) => text === reason.text));
     const [first] = list;
     if (first === undefined || list.length === 1) return list;
-    return [
-      {
-        ...first,
-        text: filled(pattern(first), list),
-      },
-    ];
+    const names = joined(list.flatMap(({ node }) => node ?? []));
+    return { ...first, text: commonText(first, list, NODE).replaceAll(NODE, names) };
   });
 }
 
@@ -78,23 +63,18 @@ export interface NodeGroup {
 
 /** The rejected nodes, grouped by explanation. */
 export function explainedNodes({ nodes }: InstanceReport): NodeGroup[] {
-  const groups = new Map<string, NodeReport[]>();
-  for (const node of nodes) {
-    const { excluded, changes } = node;
-    if (excluded === undefined && changes.length === 0) continue;
-    const found = changes.some(({ change }) => change !== undefined);
-    const key = found || excluded === undefined ? node.node : `${pattern(excluded)} ${JSON.stringify(changes)}`;
-    groups.set(key, [...(groups.get(key) ?? []), node]);
-  }
+  const told = nodes.filter(({ excluded, changes }) => excluded !== undefined || changes.length > 0);
+  const groups = groupBy(told, ({ node, excluded, changes }) =>
+    excluded && changes.every(({ change }) => !change) ? `${pattern(excluded)} ${JSON.stringify(changes)}` : node,
+  );
   return [...groups.values()].flatMap((list): NodeGroup[] => {
     const [node] = list;
     if (node === undefined) return [];
     const names = list.map((each) => each.node);
     const { excluded } = node;
     if (excluded === undefined || list.length === 1) return [{ names, node, text: excluded?.text }];
-    const text = pattern(excluded);
-    const plural = inPlural(text);
-    const whole = `${plural === undefined ? text : `they ${plural}`}${idsOf(list.flatMap((each) => each.excluded ?? []))}`;
+    const reasons = list.flatMap((each) => each.excluded ?? []);
+    const whole = commonText(excluded, reasons, "they");
     return [{ names, node, text: whole.replaceAll(`on ${NODE}`, "there").replaceAll(NODE, "them") }];
   });
 }

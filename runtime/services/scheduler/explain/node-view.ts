@@ -39,17 +39,13 @@ export function nodeView(name: string, all: readonly InstanceExplanation[]): Nod
 }
 
 export function nodeViewTexts({ node, runs, comes, leaves, could, cannot }: NodeView): string[] {
-  const line = (what: string, list: readonly string[]) =>
-    list.length === 0 ? [] : [`${node} ${what} ${list.join(", ")}`];
-  const lines = [
-    ...line("runs", runs),
-    ...line("is to run", comes),
-    ...line("is to lose", leaves),
-    ...line(
-      "could also run",
-      could.map(({ resource, score }) => `${resource} (score ${formatScore(score)})`),
-    ),
-    ...line("cannot run", cannot),
-  ];
+  const lists = {
+    runs,
+    "is to run": comes,
+    "is to lose": leaves,
+    "could also run": could.map(({ resource, score }) => `${resource} (score ${formatScore(score)})`),
+    "cannot run": cannot,
+  };
+  const lines = Object.entries(lists).flatMap(([verb, ids]) => (ids.length ? `${node} ${verb} ${ids.join(", ")}` : []));
   return lines.length === 0 ? [`${node} runs nothing, and there is nothing that it could run`] : lines;
 }

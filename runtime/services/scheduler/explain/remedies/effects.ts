@@ -2,7 +2,7 @@
 
 import { given } from "../../../../kernel/objects.ts";
 import type { Schedule } from "../../result.ts";
-import { byPrimitive, type Goal, type PrimitivePlan } from "./goal.ts";
+import { actsOn, byPrimitive, type Goal, type PrimitivePlan } from "./goal.ts";
 
 /** "fences" applies to a node, the others to a resource. "waits": it would have started, but now has no node. */
 export const EFFECTS = ["fences", "stops", "waits", "demotes", "restarts", "moves", "promotes", "starts"] as const;
@@ -25,15 +25,15 @@ export interface Objective {
   readonly goal: Goal;
 }
 
-const HARM: Readonly<Record<EffectKind, number>> = {
-  fences: 50,
-  stops: 12,
-  waits: 8,
-  demotes: 6,
-  restarts: 4,
-  moves: 2,
-  promotes: 1,
-  starts: 0,
+const KINDS: Readonly<Record<EffectKind, { readonly harm: number; readonly text: (effect: Effect) => string }>> = {
+  fences: { harm: 50, text: ({ node }) => `${node} is fenced` },
+  stops: { harm: 12, text: ({ resource, node }) => `${resource} stops on ${node}` },
+  waits: { harm: 8, text: ({ resource }) => `${resource} is left without a node` },
+  demotes: { harm: 6, text: ({ resource, node }) => `${resource} is demoted on ${node}` },
+  restarts: { harm: 4, text: ({ resource, node }) => `${resource} restarts on ${node}` },
+  moves: { harm: 2, text: ({ resource, node, to }) => `${resource} moves from ${node} to ${to}` },
+  promotes: { harm: 1, text: ({ resource, node }) => `${resource} is promoted on ${node}` },
+  starts: { harm: 0, text: ({ resource, node }) => `${resource} starts on ${node}` },
 };
 
 /** A plan's outcome for a primitive on a node. */
@@ -47,63 +47,44 @@ interface Outcomes {
   readonly promotedNow: Set<string>;
 }
 
-const OUTCOME_CACHE = new WeakMap<Schedule, ReadonlyMap<string, Outcomes>>();
-
 /** The nodes that a plan fences. Everything there stops, including what could not be stopped. */
-export function fencedBy(plan: Schedule): ReadonlySet<string> {
+function fencedBy(plan: Schedule): ReadonlySet<string> {
   const fences = plan.graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed);
   return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }
 
-function outcomesOf(plan: Schedule): ReadonlyMap<string, Outcomes> {
-  const known = OUTCOME_CACHE.get(plan);
-  if (known !== undefined) return known;
-  const fenced = fencedBy(plan);
-  const list = new Map<string, Outcomes>();
-  for (const [id, one] of byPrimitive(plan)) list.set(id, outcomesIn(one, fenced));
-  OUTCOME_CACHE.set(plan, list);
-  return list;
-}
-
-function outcomesIn({ placements, actions }: PrimitivePlan, fenced: ReadonlySet<string>): Outcomes {
+function outcomesIn(plan: PrimitivePlan | undefined, fenced: ReadonlySet<string>): Outcomes {
   const outcomes = { runs: new Map<string, Outcome>(), promoted: new Set<string>(), promotedNow: new Set<string>() };
-  const does = (node: string, ...names: string[]) =>
-    actions.some((action) => action.node === node && names.includes(action.operation));
-  const stops = (node: string) => fenced.has(node) || does(node, "stop", "migrate_to");
-  const starts = (node: string) => does(node, "start", "migrate_from");
-  for (const place of placements) {
+  const stops = (node: string) => fenced.has(node) || actsOn(plan, node, "stop", "migrate_to");
+  const starts = (node: string) => actsOn(plan, node, "start", "migrate_from");
+  for (const place of plan?.placements ?? []) {
     for (const node of place.activeOn) {
       outcomes.runs.set(node, stops(node) ? (place.node === node && starts(node) ? "restarted" : "gone") : "kept");
       if (place.promotedNow) outcomes.promotedNow.add(node);
-      if (place.promotedNow && !does(node, "demote") && !stops(node)) outcomes.promoted.add(node);
+      if (place.promotedNow && !actsOn(plan, node, "demote") && !stops(node)) outcomes.promoted.add(node);
     }
     const { node } = place;
     if (node === undefined || place.role === "Stopped") continue;
     if (!place.activeOn.includes(node) && starts(node)) outcomes.runs.set(node, "started");
-    if (place.role === "Promoted" && does(node, "promote")) outcomes.promoted.add(node);
+    if (place.role === "Promoted" && actsOn(plan, node, "promote")) outcomes.promoted.add(node);
   }
   return outcomes;
 }
 
-const NONE: Outcomes = { runs: new Map(), promoted: new Set(), promotedNow: new Set() };
-
 /** Side effects, worst first. */
 export function effectsOf(before: Schedule, after: Schedule, objective?: Objective): Effect[] {
-  const [old, next] = [outcomesOf(before), outcomesOf(after)];
-  const list: Effect[] = [];
-  for (const id of new Set([...old.keys(), ...next.keys()])) {
-    const found = ofPrimitive(id, old.get(id) ?? NONE, next.get(id) ?? NONE);
-    list.push(
-      ...(objective?.primitives.includes(id) ? found.filter((effect) => !isIntended(effect, objective)) : found),
-    );
-  }
-  const known = fencedBy(before);
-  for (const node of fencedBy(after)) if (!known.has(node)) list.push({ effect: "fences", node });
-  return list.sort((one, other) => HARM[other.effect] - HARM[one.effect]);
+  const [old, next] = [byPrimitive(before), byPrimitive(after)];
+  const [wasFenced, fenced] = [fencedBy(before), fencedBy(after)];
+  const list = [...new Set([...old.keys(), ...next.keys()])]
+    .flatMap((id) => ofPrimitive(id, outcomesIn(old.get(id), wasFenced), outcomesIn(next.get(id), fenced)))
+    .filter((effect) => objective === undefined || !isIntended(effect, objective));
+  for (const node of fenced) if (!wasFenced.has(node)) list.push({ effect: "fences", node });
+  return list.sort((one, other) => KINDS[other.effect].harm - KINDS[one.effect].harm);
 }
 
-function isIntended({ effect, node, to }: Effect, objective: Objective): boolean {
-  if (objective.goal === "absent") return node === objective.node && effect !== "fences" && effect !== "restarts";
+function isIntended({ effect, resource = "", node, to }: Effect, objective: Objective): boolean {
+  if (!objective.primitives.includes(resource)) return false;
+  if (objective.goal === "absent") return node === objective.node && effect !== "restarts";
   return to === objective.node || (node === objective.node && effect !== "stops");
 }
 
@@ -138,26 +119,15 @@ function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] 
 }
 
 export function harmOf(effects: readonly Effect[]): number {
-  return effects.reduce((sum, { effect }) => sum + HARM[effect], 0);
+  return effects.reduce((sum, { effect }) => sum + KINDS[effect].harm, 0);
 }
 
 /** Further effects are only counted. */
 const MAX_NAMED = 4;
 
-const FORMATS: Readonly<Record<EffectKind, (resource: string, node: string, to: string) => string>> = {
-  fences: (_resource, node) => `${node} is fenced`,
-  stops: (resource, node) => `${resource} stops on ${node}`,
-  waits: (resource) => `${resource} is left without a node`,
-  demotes: (resource, node) => `${resource} is demoted on ${node}`,
-  restarts: (resource, node) => `${resource} restarts on ${node}`,
-  moves: (resource, node, to) => `${resource} moves from ${node} to ${to}`,
-  promotes: (resource, node) => `${resource} is promoted on ${node}`,
-  starts: (resource, node) => `${resource} starts on ${node}`,
-};
-
 /** "vm1 is left without a node; db restarts on n1". */
 export function effectsText(effects: readonly Effect[]): string {
-  const texts = effects.map(({ effect, resource = "", node, to = "" }) => FORMATS[effect](resource, node, to));
+  const texts = effects.map((one) => KINDS[one.effect].text(one));
   if (texts.length <= MAX_NAMED + 1) return texts.join("; ");
   return `${texts.slice(0, MAX_NAMED).join("; ")}; and ${texts.length - MAX_NAMED} more resources stop, start or move`;
 }

@@ -36,6 +36,10 @@ export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> 
   return list;
 }
 
+export function actsOn(plan: PrimitivePlan | undefined, node: string, ...operations: readonly string[]): boolean {
+  return plan?.actions.some((action) => action.node === node && operations.includes(action.operation)) === true;
+}
+
 /** True if one instance of each of the resource's primitives reaches the goal on the node. */
 export function isReached(cib: Element, resource: string, node: string, goal: Goal, plan: Schedule): boolean {
   const place = findResource(cib, resource);
@@ -58,8 +62,7 @@ export function isPromotable(cib: Element, instance: string): boolean {
 }
 
 function primitiveReached(plan: PrimitivePlan | undefined, node: string, goal: Goal): boolean {
-  const does = (...names: string[]) =>
-    plan?.actions.some((action) => action.node === node && names.includes(action.operation)) === true;
+  const does = (...names: string[]) => actsOn(plan, node, ...names);
   const own = plan?.placements ?? [];
   if (goal === "absent") {
     return own.every((place) => place.node !== node && (!place.activeOn.includes(node) || does("stop", "migrate_to")));

@@ -1,5 +1,5 @@
 import { baseId } from "../../../../model/cib/resources.ts";
-import type { Schedule } from "../../result.ts";
+import type { InstanceExplanation, NodeExplanation, Schedule } from "../../result.ts";
 import { excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { MAX_TRIALS, type Planned, type SearchResult, smallestChange } from "./smallest-change.ts";
@@ -16,9 +16,14 @@ export interface ChangeReport extends SearchResult {
   readonly goal: Goal;
 }
 
+export interface NodeReport extends NodeExplanation {
+  /** Empty where nothing was searched for. */
+  readonly changes: readonly ChangeReport[];
+}
+
 export interface Searches {
-  /** Empty if the goal is already reached, or the budget is spent. */
-  find(instance: string, node: string, goal: Goal): ChangeReport[];
+  /** Omits the goals that are already reached, and those beyond the budget. */
+  answer(instance: InstanceExplanation, node: NodeExplanation, goals: readonly Goal[]): NodeReport;
   /** The searches beyond MAX_SEARCHES. */
   readonly skipped: ReadonlySet<string>;
 }
@@ -32,8 +37,7 @@ export function createSearches({ cib, schedule }: Planned, plan: Schedule, quest
   const excerptOf = excerptsOf(cib);
   const known = new Map<string, ChangeReport[]>();
   const skipped = new Set<string>();
-  const find: Searches["find"] = (instance, node, goal) => {
-    const resource = baseId(instance);
+  const find = (resource: string, node: string, goal: Goal): ChangeReport[] => {
     const key = `${goal} ${resource} ${node}`;
     if (known.has(key) || isReached(cib, resource, node, goal, plan)) return known.get(key) ?? [];
 
@@ -45,5 +49,9 @@ export function createSearches({ cib, schedule }: Planned, plan: Schedule, quest
     } else skipped.add(key);
     return known.get(key) ?? [];
   };
-  return { find, skipped };
+  const answer: Searches["answer"] = ({ resource }, node, goals) => ({
+    ...node,
+    changes: goals.flatMap((goal) => find(baseId(resource), node.node, goal)),
+  });
+  return { answer, skipped };
 }
