@@ -10,8 +10,10 @@ import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { effectsOf } from "../../../../runtime/services/scheduler/explain/remedies/effects.ts";
 import { type Goal, isReached } from "../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import { neighboursOf } from "../../../../runtime/services/scheduler/explain/remedies/neighbours.ts";
-import type { Planner } from "../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
-import { smallestChange } from "../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
+import {
+  type Planner,
+  smallestChange,
+} from "../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { runs } from "../../../runs.ts";
 import {

@@ -14,8 +14,10 @@ import type { CibEdit } from "../../../../../../runtime/kernel/messages.ts";
 import { md5Hex } from "../../../../../../runtime/os/md5.ts";
 import { executionDate } from "../../../../../../runtime/services/scheduler/define/define.ts";
 import { type Goal, isReached } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
-import type { PlanOptions } from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
-import { smallestChange } from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
+import {
+  type PlanOptions,
+  smallestChange,
+} from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import type { Schedule } from "../../../../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
@@ -169,4 +171,17 @@ test("the search ends when its trials are used up", () => {
   };
   smallestChange({ cib, resource: "web", node: "n2", schedule: plan, maxTrials: 3 });
   assert.ok(plans <= 3, `${plans} plans were made`);
+});
+
+test("a cleanup is found in an old CIB, whose list of histories has an id", () => {
+  const cib = parseXml(`<cib have-quorum="1" dc-uuid="1"><configuration>
+    <crm_config><cluster_property_set id="p"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+    <nodes><node id="1" uname="n1"/></nodes>
+    <resources><primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/></resources>
+    </configuration><status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member">
+    <lrm id="1"><lrm_resources id="old"><lrm_resource id="web" class="ocf" provider="pacemaker" type="Dummy">
+    <lrm_rsc_op id="web_last_0" operation="start" interval="0" call-id="1" rc-code="5" op-status="0"/>
+    </lrm_resource></lrm_resources></lrm></node_state></status></cib>`);
+  const { change } = smallestChange({ cib, resource: "web", node: "n1", schedule: planAt(NOW_EPOCH_SECONDS) });
+  assert.equal(change?.parts[0]?.command, "systole resource cleanup web --node n1");
 });
