@@ -17,9 +17,9 @@ function texts(directory: string): string[] {
 /** Code sites: a field, an argument of the functions that build reasons, or the first column of a table of wordings. */
 const PLACES = [
   /\bcode: "([a-z-]+)"/g,
-  /\bcode: [^,;"{}]*\? "([a-z-]+)"/g,
-  /\bcode: [^,;{}]*\? "[a-z-]+" : "([a-z-]+)"/g,
-  /\b(?:reason|byAttribute)\("([a-z-]+)"/g,
+  /\b(?:code: |cause\()[^,;"{}]*\? "([a-z-]+)"/g,
+  /\b(?:code: |cause\()[^,;{}]*\? "[a-z-]+" : "([a-z-]+)"/g,
+  /\b(?:cause|reason|byAttribute)\(\s*"([a-z-]+)"/g,
   /\bpropertyReason\(\s*[\w.]+,\s+"([a-z-]+)"/g,
   /: \[\s*"([a-z-]+)",\s+\(/g,
 ];

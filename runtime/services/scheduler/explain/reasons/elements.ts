@@ -1,7 +1,6 @@
 // Finds the nvpair behind a meta attribute, cluster property or node attribute.
 
 import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
-import { given } from "../../../../kernel/objects.ts";
 import { propertyNames } from "../../../../model/cib/properties.ts";
 import { sameText } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
@@ -54,9 +53,5 @@ export function nodeAttributeElement(cluster: Cluster, node: Node, name: string)
 
 /** Adds the responsible element, whose id ends the text. */
 export function withElement(reason: Reason, element: string | undefined): Reason {
-  return {
-    ...reason,
-    ...given({ element }),
-    text: element === undefined ? reason.text : `${reason.text} (${element})`,
-  };
+  return element === undefined ? reason : { ...reason, element, text: `${reason.text} (${element})` };
 }

@@ -12,6 +12,7 @@ import { parametersOf } from "../../define/parameters.ts";
 import { digestText, filterForDigest } from "../../digest-text.ts";
 import type { Fact, Failure, Instance, Node } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
+import { cause } from "./cause.ts";
 
 const TIMED_OUT = 2;
 /** `systole status` shows the full exit reason. */
@@ -29,12 +30,8 @@ export function failureReason(node: Node, failure: Failure): Reason {
   const { operation, intervalMs, entry } = failure;
   const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
   const what = operation === "monitor" && intervalMs === 0 ? "probe" : `${operation}${every}`;
-  return {
-    code: "failed",
-    text: `its ${what} failed on ${node.name}: ${formatError(failure)}`,
-    node: node.name,
-    ...given({ element: entry.attributes["id"] }),
-  };
+  const text = `its ${what} failed on ${node.name}: ${formatError(failure)}`;
+  return cause("failed", text, { node, element: entry.attributes["id"] });
 }
 
 /** The failure that an instance has yet to recover from. */
@@ -59,13 +56,12 @@ export function failCountReason(cluster: Cluster, { id, primitive }: Instance, f
   ];
   const often = count >= INFINITY ? "" : ` ${count} ${count === 1 ? "time" : "times"}`;
   const text = `${id} has failed on ${node.name}${often}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
-  return { code: "failures", text, resource: id, node: node.name, count, threshold, ...given({ expiresInSeconds }) };
+  return cause("failures", text, { resource: id, node, count, threshold, expiresInSeconds });
 }
 
 /** Names what has changed as precisely as the digests in the history allow. */
 export function changeReason({ definitions }: Cluster, { primitive }: Instance, fact: Fact): Reason {
-  if (fact.agentChanged === true)
-    return { code: "agent-changed", text: "its agent has changed", resource: primitive.id };
+  if (fact.agentChanged === true) return cause("agent-changed", "its agent has changed", { resource: primitive.id });
 
   const attributes = fact.history?.children.find(
     (entry) =>

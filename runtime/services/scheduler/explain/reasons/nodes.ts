@@ -1,17 +1,17 @@
 // Reasons that lie in a node: why it is unavailable, and why it is fenced.
 
-import { given } from "../../../../kernel/objects.ts";
 import { formatScore } from "../../../../model/values/score.ts";
 import { compareNames } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Distrust, Node } from "../../observe/state.ts";
 import type { Unavailability } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
+import { cause } from "./cause.ts";
 import { nodeAttributeElement, withElement } from "./elements.ts";
 
 export function unavailableReason(cluster: Cluster, node: Node, state: Unavailability): Reason {
   const { name } = node;
-  const reason = (code: string, text: string): Reason => ({ code, text, node: name });
+  const reason = (code: string, text: string): Reason => cause(code, text, { node });
   const byAttribute = (code: string, attribute: string): Reason =>
     withElement(reason(code, `${name} is in ${attribute}`), nodeAttributeElement(cluster, node, attribute));
 
@@ -35,7 +35,7 @@ export function unavailableReason(cluster: Cluster, node: Node, state: Unavailab
 
 function unlinked({ links }: Cluster, node: Node): Reason {
   const text = `${node.name} is not reached, as its connection is to be stopped`;
-  return { code: "node-offline", text, node: node.name, ...given({ resource: links.get(node)?.connection.id }) };
+  return cause("node-offline", text, { node, resource: links.get(node)?.connection.id });
 }
 
 export function healthReason(cluster: Cluster, node: Node, score: number): Reason {
@@ -44,13 +44,9 @@ export function healthReason(cluster: Cluster, node: Node, score: number): Reaso
   const strategy = `node-health-strategy ${cluster.definitions.properties.healthStrategy}`;
   const details = values.length === 0 ? strategy : `${strategy}: ${values.join(", ")}`;
 
-  return {
-    code: "node-health",
-    text: `the health of ${node.name} counts ${formatScore(score)} (${details})`,
-    node: node.name,
-    score,
-    ...given({ element: names.map((name) => nodeAttributeElement(cluster, node, name)).find(Boolean) }),
-  };
+  const element = names.map((name) => nodeAttributeElement(cluster, node, name)).find(Boolean);
+  const text = `the health of ${node.name} counts ${formatScore(score)} (${details})`;
+  return cause("node-health", text, { node, score, element });
 }
 
 type Wording = readonly [code: string, text: (node: string, resource: string) => string];
@@ -78,5 +74,5 @@ export function distrustReason({ links }: Cluster, node: Node, distrust: Distrus
   const host = links.get(node)?.host;
   const [code, text] = DISTRUSTS[host === undefined ? distrust.kind : "host-failed"];
   const resource = (host ?? ("instance" in distrust ? distrust.instance : undefined))?.id;
-  return { code, text: text(node.name, resource ?? ""), node: node.name, ...given({ resource }) };
+  return cause(code, text(node.name, resource ?? ""), { node, resource });
 }

@@ -6,10 +6,9 @@ import type { Instance, Node } from "../../observe/state.ts";
 import type { Assignment, Source, Term } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
+import { cause } from "./cause.ts";
 import { frozenReasons } from "./settings.ts";
-import { type Question, scoreOn, sourceReason, termReason, tieBreak } from "./sources.ts";
-
-const NO_NODE: Reason = { code: "no-node", text: "no node is left that may run it" };
+import { NO_NODE, type Question, scoreOn, sourceReason, TIE_BREAKS, termReason } from "./sources.ts";
 
 /** The causes that nothing about the instance can change come first: a node's kind, then its state. */
 const PLAINEST: readonly Source["kind"][] = ["members-only", "bundle-node", "unavailable"];
@@ -48,11 +47,11 @@ export function whyNotHere(question: Question): Reason {
   const [best, score] = [scoreOn(assignment, chosen), scoreOn(assignment, node)];
   if (best > score) {
     const text = `${chosen.name} has a better score (${formatScore(best)} against ${formatScore(score)})`;
-    return { code: "lower-score", text, node: node.name, score };
+    return cause("lower-score", text, { node, score });
   }
-  if (why.kind !== "tie") return { code: "other-node", text: `${chosen.name} was taken first`, node: node.name };
-  const { code, text } = tieBreak(why.rule, chosen);
-  return { code, text: `all is equal, but ${text}`, node: node.name };
+  if (why.kind !== "tie") return cause("other-node", `${chosen.name} was taken first`, { node });
+  const { code, text } = TIE_BREAKS[why.rule](chosen);
+  return cause(code, `all is equal, but ${text}`, { node });
 }
 
 /** Never empty. */
@@ -88,13 +87,13 @@ export function whyHere(question: Question): Reason[] {
   if (why.kind === "tie") reasons.push(sourceReason(question, why));
   if (!isBound && others.every((other) => scoreOn(assignment, other) < 0)) {
     const text = others.length === 0 ? "there is no other node" : "no other node may run it now";
-    reasons.push({ code: "only-node", text, node: node.name });
+    reasons.push(cause("only-node", text, { node }));
   }
   if (reasons.length > 0) return distinct(reasons);
 
   const { id, pool } = instance.service;
   if (pool === undefined) return [sourceReason(question, why)];
-  return [{ code: "clone", text: `${id} is to have an instance on ${node.name}`, node: node.name }];
+  return [cause("clone", `${id} is to have an instance on ${node.name}`, { node })];
 }
 
 /** Why an instance is or is not promoted on its node; undefined if it is not promotable. */
@@ -113,7 +112,7 @@ export function whyPromoted(question: Question): Reason | undefined {
   if (role === "Promoted") {
     const because = reasonsOf(terms.filter((term) => scoreOn(term, node) > 0 && term.why.kind !== "promotion-score"));
     const text = `it has one of the best promotion scores of ${about.resource} (${formatScore(score)})`;
-    return { code: "promotion", text, ...about, ...(because.length === 0 ? {} : { because }) };
+    return cause("promotion", text, { ...about, because: because.length === 0 ? undefined : because });
   }
   if (why.kind !== "no-node") return sourceReason({ decisions, instance, node }, why);
 
@@ -141,7 +140,7 @@ export function whyMoved(question: Question, target: Node): Reason {
     return termReason({ ...question, node: scoreOn(strongest, target) > 0 ? target : source }, strongest);
 
   const hold = `nothing holds it on ${source.name} (resource-stickiness ${instance.primitive.settings.stickiness})`;
-  return { code: "equal-node", text: `${target.name} suits it as well, and ${hold}`, node: target.name };
+  return cause("equal-node", `${target.name} suits it as well, and ${hold}`, { node: target });
 }
 
 /** Why an instance stops on `question.node`, and runs nowhere else. */

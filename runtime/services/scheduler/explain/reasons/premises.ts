@@ -1,15 +1,17 @@
 // Words the premise of a step: why it is needed, or why it cannot run. A derived premise becomes a chain of reasons.
 
-import { given } from "../../../../kernel/objects.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { formatScore } from "../../../../model/values/score.ts";
-import type { Instance, Migration, Node } from "../../observe/state.ts";
+import type { Cluster } from "../../compile/cluster.ts";
+import type { Instance, Migration, Node, Service } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
 import type { Claim, Premise, Tie } from "../../steps/step.ts";
 import { assignmentOf, type Decisions, stepsOf } from "../decisions.ts";
+import { cause } from "./cause.ts";
 import { changeReason, failureReason, openFailure } from "./failures.ts";
 import { distrustReason, unavailableReason } from "./nodes.ts";
 import { whyExcluded, whyMoved, whyNowhere, whyPromoted, whyStopped } from "./placement.ts";
+import { groupId } from "./relations.ts";
 import { frozenReasons, multipleActiveReason, noQuorumReason, propertyReason } from "./settings.ts";
 
 /** The longest chain of other resources that is followed. */
@@ -23,91 +25,71 @@ export interface Conclusion {
   readonly depth?: number;
 }
 
-type Derived = Extract<Premise, { readonly kind: "derived" }>;
+type Kind = Premise["kind"];
+type Of<K extends Kind> = Premise & { readonly kind: K };
+type Context = Conclusion & { readonly cluster: Cluster };
 
 /** Never empty. */
-export function premiseReasons(conclusion: Conclusion, premise: Premise): Reason[] {
-  return [reasonsOf(conclusion, premise)].flat();
+export function premiseReasons<K extends Kind>(conclusion: Conclusion, premise: Of<K>): Reason[] {
+  const kind: K = premise.kind;
+  return [PREMISES[kind]({ cluster: conclusion.decisions.cluster, ...conclusion }, premise)].flat();
 }
 
-function reasonsOf(conclusion: Conclusion, premise: Premise): Reason | Reason[] {
-  const { decisions, instance, claim } = conclusion;
-  const { cluster } = decisions;
-  switch (premise.kind) {
-    case "derived":
-      return derivedReasons(conclusion, premise);
-    case "placement":
-      return placementReasons(decisions, premise.instance, claim);
-    case "frozen":
-      return frozenReasons(cluster, premise.instance);
-    case "failure":
-      return recoveryReason(conclusion, premise.instance, premise.fact.node);
-    case "changed":
-      return changeReason(cluster, premise.instance, premise.fact);
-    case "pending":
-      return { code: "start-pending", text: "its start is still pending", resource: premise.instance.id };
-    case "multiple-active":
-      return multipleActiveReason(cluster, premise.instance);
-    case "unfinished-migration":
-      return migrationReason(premise.instance, premise.migration);
-    case "no-quorum":
-      return noQuorumReason(cluster);
-    case "no-fence-device":
-      return { ...propertyReason(cluster, premise.kind, "fencing-enabled", ""), text: "there is no fence device" };
-    case "fencing-disabled":
-      return propertyReason(cluster, premise.kind, "fencing-enabled", "fencing is disabled");
-    case "nothing-managed":
-      return {
-        code: premise.kind,
-        text: "no resource is managed, so nothing would be recovered",
-        option: "is-managed",
-      };
-    case "unreachable":
-      return unavailableReason(cluster, premise.node, premise.node.presence === "pending" ? "pending" : "offline");
-    case "leaving":
-      return {
-        code: "shutdown-requested",
-        text: `${premise.node.name} was asked to leave the cluster`,
-        node: premise.node.name,
-      };
-    case "distrust":
-      return instance === undefined || premise.node.kind === "guest"
-        ? distrustReason(cluster, premise.node, premise.distrust)
-        : unavailableReason(cluster, premise.node, "unclean");
-    case "connection-unplaced":
-      return distrustReason(cluster, premise.node, { kind: "connection-lost", instance: premise.instance });
-    case "unfenceable": {
-      const because = premiseReasons({ decisions }, premise.premise);
-      return {
-        code: "fencing-impossible",
-        text: `${premise.node.name} cannot be fenced`,
-        node: premise.node.name,
-        because,
-      };
-    }
-    case "unfencing":
-      return unfencingReason(premise);
-    case "unprobed": {
-      const { name } = premise.node;
-      const text = `it may run on ${name} already, and cannot be probed there now`;
-      return {
-        code: "probe-impossible",
-        text,
-        node: name,
-        because: [unavailableReason(cluster, premise.node, "pending")],
-      };
-    }
-    case "missing":
-      return missingReason(premise.tie);
-  }
-}
+const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Reason | Reason[] } = {
+  // The instance
+  placement: ({ decisions, claim }, { instance }) => placementReasons(decisions, instance, claim),
+  frozen: ({ cluster }, { instance }) => frozenReasons(cluster, instance),
+  failure: (context, { instance, fact }) => recoveryReason(context, instance, fact.node),
+  changed: ({ cluster }, { instance, fact }) => changeReason(cluster, instance, fact),
+  pending: (_, { instance }) => cause("start-pending", "its start is still pending", { resource: instance.id }),
+  "multiple-active": ({ cluster }, { instance }) => multipleActiveReason(cluster, instance),
+  "unfinished-migration": (_, { instance, migration }) => migrationReason(instance, migration),
+  unprobed: ({ cluster }, { node }) => {
+    const text = `it may run on ${node.name} already, and cannot be probed there now`;
+    return cause("probe-impossible", text, { node, because: [unavailableReason(cluster, node, "pending")] });
+  },
+
+  // Other instances
+  derived: derivedReasons,
+  missing: (_, { tie }) => missingReason(tie),
+
+  // The cluster
+  "no-quorum": ({ cluster }) => noQuorumReason(cluster),
+  "no-fence-device": ({ cluster }, { kind }) => ({
+    ...propertyReason(cluster, kind, "fencing-enabled", ""),
+    text: "there is no fence device",
+  }),
+  "fencing-disabled": ({ cluster }, { kind }) =>
+    propertyReason(cluster, kind, "fencing-enabled", "fencing is disabled"),
+  "nothing-managed": () =>
+    cause("nothing-managed", "no resource is managed, so nothing would be recovered", { option: "is-managed" }),
+
+  // A node
+  unreachable: ({ cluster }, { node }) =>
+    unavailableReason(cluster, node, node.presence === "pending" ? "pending" : "offline"),
+  leaving: (_, { node }) => cause("shutdown-requested", `${node.name} was asked to leave the cluster`, { node }),
+  distrust: ({ cluster, instance }, { node, distrust }) =>
+    instance === undefined || node.kind === "guest"
+      ? distrustReason(cluster, node, distrust)
+      : unavailableReason(cluster, node, "unclean"),
+  "connection-unplaced": ({ cluster }, { node, instance }) =>
+    distrustReason(cluster, node, { kind: "connection-lost", instance }),
+  unfenceable: ({ decisions }, { node, premise }) => {
+    const because = premiseReasons({ decisions }, premise);
+    return cause("fencing-impossible", `${node.name} cannot be fenced`, { node, because });
+  },
+  unfencing: (_, { node, instance: { id }, occasion }) =>
+    occasion === "device-changed"
+      ? cause("device-changed", `the fence device ${id} has changed`, { node })
+      : cause("unfencing", `${node.name} needs access to shared storage again: ${id} needs it there`, { node }),
+};
 
 function recoveryReason({ decisions, instance }: Conclusion, failed: Instance, node: Node): Reason {
   if (instance !== undefined && instance !== failed)
-    return { code: "failed", text: `${failed.id}, which runs in it, failed`, resource: failed.id };
+    return cause("failed", `${failed.id}, which runs in it, failed`, { resource: failed.id });
 
   const failure = failed.facts.find((fact) => fact.node === node)?.failed?.failure;
-  const reason = failure === undefined ? { code: "failed", text: "it failed" } : failureReason(node, failure);
+  const reason = failure === undefined ? cause("failed", "it failed") : failureReason(node, failure);
   const excluded = whyExcluded({ decisions, instance: failed, node });
   return excluded === undefined || excluded.code === "failed-for-good"
     ? reason
@@ -120,37 +102,29 @@ function migrationReason({ id }: Instance, { kind, source, target }: Migration):
     kind === "half-done" || kind === "unconfirmed"
       ? "its live migration did not finish"
       : `a live migration of it was not finished, so it has to be stopped on ${leftover.name}`;
-  return { code: "migration-unfinished", text, resource: id, node: leftover.name };
-}
-
-function unfencingReason({ node, instance, occasion }: Extract<Premise, { readonly kind: "unfencing" }>): Reason {
-  if (occasion === "device-changed")
-    return { code: "device-changed", text: `the fence device ${instance.id} has changed`, node: node.name };
-  const text = `${node.name} needs access to shared storage again: ${instance.id} needs it there`;
-  return { code: "unfencing", text, node: node.name };
+  return cause("migration-unfinished", text, { resource: id, node: leftover });
 }
 
 function missingReason(tie: Tie): Reason {
-  if (tie.kind !== "ordering") return { code: "no-partner", text: "what it needs is nowhere" };
+  if (tie.kind !== "ordering") return cause("no-partner", "what it needs is nowhere");
 
   const { first, minimum, origin } = tie.ordering;
   const [{ subject, verb } = tie.ordering.then] = first;
   const about = { resource: subject.id, constraint: origin.constraint };
-  if (verb === "promote" && subject.service.pool?.promotable !== true)
-    return notPromotable(subject.service.id, subject.service.pool !== undefined);
+  if (verb === "promote" && subject.service.pool?.promotable !== true) return notPromotable(subject.service);
   if (minimum !== undefined) {
     const text = `${subject.id} has fewer than ${minimum} instances that could run (order ${origin.constraint})`;
-    return { code: "dependency-blocked", text, ...about };
+    return cause("dependency-blocked", text, about);
   }
   const text = `${subject.id} has no instance beside it that it could follow (order ${origin.constraint}, interleaved)`;
-  return { code: "no-partner", text, ...about };
+  return cause("no-partner", text, about);
 }
 
-function notPromotable(id: string, isClone: boolean): Reason {
-  const remedy = isClone
+function notPromotable({ id, pool }: Service): Reason {
+  const remedy = pool
     ? `Set promotable=true: ${commandLine("resource", "update", id, "--meta", "promotable=true")}`
     : `Make it a promotable clone: ${commandLine("resource", "promotable", id)}`;
-  return { code: "not-promotable", text: `${id} is not promotable. ${remedy}`, resource: id, option: "promotable" };
+  return cause("not-promotable", `${id} is not promotable. ${remedy}`, { resource: id, option: "promotable" });
 }
 
 /** What in an instance's assignment gives rise to a claim. */
@@ -158,12 +132,9 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
   const { service, active } = instance;
   const { node, role, promotion } = assignmentOf(decisions, instance);
   const source = active.find((fact) => fact.node !== node)?.node;
-  if (claim === "no promote" && service.pool?.promotable !== true)
-    return [notPromotable(service.id, service.pool !== undefined)];
+  if (claim === "no promote" && service.pool?.promotable !== true) return [notPromotable(service)];
   if (node === undefined)
-    return source === undefined || (claim?.startsWith("no ") && active.length === 0)
-      ? whyNowhere(decisions, instance)
-      : [whyStopped({ decisions, instance, node: source })];
+    return source === undefined ? whyNowhere(decisions, instance) : [whyStopped({ decisions, instance, node: source })];
 
   const others = service.rows.flatMap((row) => (row === instance.row ? [] : row.instances));
   if (claim === "promote" && role === "Promoted") {
@@ -174,39 +145,34 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
     const need = previous === undefined ? `${service.id} needs a promoted instance` : `${previous.id} is to be demoted`;
     const score = promotion?.score ?? 0;
     const text = score > 0 ? `${need} and its promotion score is the best (${formatScore(score)})` : need;
-    return [{ code: "promotion", text, resource: service.id, score }];
+    return [cause("promotion", text, { resource: service.id, score })];
   }
   if (source !== undefined && claim !== "no promote") return [whyMoved({ decisions, instance, node: source }, node)];
 
   const verdict = claim === "demote" || claim === "no promote" ? whyPromoted({ decisions, instance, node }) : undefined;
   const next = others.find((other) => assignmentOf(decisions, other).role === "Promoted");
   if (claim === "demote" && verdict?.code === "promoted-max" && next !== undefined)
-    return [{ code: "promotion", text: `${next.id} is to be promoted instead`, resource: next.id }];
+    return [cause("promotion", `${next.id} is to be promoted instead`, { resource: next.id })];
   return [verdict ?? openFailure(instance) ?? notRunning(instance, node)];
 }
 
-function notRunning({ service, primitive }: Instance, { name }: Node): Reason {
+function notRunning({ service, primitive }: Instance, node: Node): Reason {
   if (service.pool === undefined)
-    return { code: "not-running", text: "it should run and is stopped", resource: primitive.id };
-  return {
-    code: "not-running",
-    text: `${name} is to have an instance of ${service.id} and has none`,
-    resource: service.id,
-    node: name,
-  };
+    return cause("not-running", "it should run and is stopped", { resource: primitive.id });
+  const text = `${node.name} is to have an instance of ${service.id} and has none`;
+  return cause("not-running", text, { resource: service.id, node });
 }
 
-function derivedReasons(conclusion: Conclusion, derived: Derived): Reason[] {
+function derivedReasons(conclusion: Conclusion, derived: Of<"derived">): Reason[] {
   const { decisions, depth = 0 } = conclusion;
   const { tie, instance, claim, premise } = derived;
-  const cause = { decisions, instance, claim, depth: tie === undefined ? depth : depth + 1 };
   if (tie !== undefined) {
     const reason = tieReason(conclusion, tie, derived);
     if (depth >= MAX_DEPTH) return [reason];
 
     // The "it" of the deeper reasons is a part of what the reason names.
     const prefix = reason.resource === instance.id ? "" : `${instance.id}: `;
-    const because = premiseReasons(cause, premise).map((inner) =>
+    const because = premiseReasons({ decisions, instance, claim, depth: depth + 1 }, premise).map((inner) =>
       inner.resource === reason.resource && inner.code === "not-promotable"
         ? inner
         : { ...inner, text: `${prefix}${inner.text}` },
@@ -214,10 +180,10 @@ function derivedReasons(conclusion: Conclusion, derived: Derived): Reason[] {
     return [{ ...reason, because }];
   }
 
-  const because = premiseReasons(cause, premise);
+  const because = premiseReasons({ decisions, instance, claim, depth }, premise);
   if (claim !== "no stop" || conclusion.claim !== "no start") return because;
   const names = instance.active.map(({ node }) => node.name).join(" and ");
-  return [{ code: "stop-impossible", text: `it cannot be stopped on ${names}`, because }];
+  return [cause("stop-impossible", `it cannot be stopped on ${names}`, { because })];
 }
 
 const VERBS: Readonly<Record<string, readonly [does: string, cannot: string]>> = {
@@ -231,7 +197,7 @@ const VERBS: Readonly<Record<string, readonly [does: string, cannot: string]>> =
 };
 
 /** "db, on which it depends (order db-then-web), moves to n2". */
-function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { instance, claim }: Derived): Reason {
+function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { instance, claim }: Of<"derived">): Reason {
   const isBlocked = claim.startsWith("no ") || claim === "frozen";
   const verb = claim.replace(/^no (new )?/, "");
   const [does = "changes", cannot = "cannot run"] = VERBS[verb] ?? [];
@@ -239,33 +205,26 @@ function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { ins
   if (tie.kind === "colocation") {
     const { primary, origin } = tie.colocation;
     const text = `it must be with ${primary.id}, which ${cannot} (colocation ${origin.constraint})`;
-    return { code: "colocation-blocked", text, resource: primary.id, constraint: origin.constraint };
+    return cause("colocation-blocked", text, { resource: primary.id, constraint: origin.constraint });
   }
 
-  const constraint = tie.kind === "ordering" ? tie.ordering.origin.constraint : undefined;
-  const named =
-    tie.kind === "ordering"
-      ? tie.ordering.first.find((event) => event.subject.service === instance.service)?.subject
-      : undefined;
+  const ordering = tie.kind === "ordering" ? tie.ordering : undefined;
+  const constraint = ordering?.origin.constraint;
+  const named = ordering?.first.find((event) => event.subject.service === instance.service)?.subject;
   const id = named?.id ?? instance.id;
   const isMove = !isBlocked && (verb === "start" || verb === "stop") && named?.service.pool === undefined;
   const change = isBlocked ? cannot : isMove ? moveText(decisions, instance) : does;
   const hint = subject !== undefined && claim === "start" ? restartHint(subject, instance, tie) : "";
   const text = `${id}, ${relationText(tie, subject, instance)}, ${change}${hint}`;
-  return { code: isBlocked ? "dependency-blocked" : "dependency", text, resource: id, ...given({ constraint }) };
+  return cause(isBlocked ? "dependency-blocked" : "dependency", text, { resource: id, constraint });
 }
 
-function relationText(
-  tie: Exclude<Tie, { readonly kind: "colocation" }>,
-  subject: Instance | undefined,
-  other: Instance,
-): string {
+function relationText(tie: Tie, subject: Instance | undefined, other: Instance): string {
   if (tie.kind === "ordering") return `on which it depends (order ${tie.ordering.origin.constraint})`;
   if (tie.kind === "promotion" || tie.kind === "replica") return `another part of ${other.service.id}`;
 
   const isEarlier = subject !== undefined && other.index < subject.index;
-  if (tie.kind === "group")
-    return `which is ${isEarlier ? "before" : "after"} it in the group ${other.primitive.ancestors[0]?.attributes["id"]}`;
+  if (tie.kind === "group") return `which is ${isEarlier ? "before" : "after"} it in the group ${groupId(other)}`;
   return tie.kind === "host" && other.primitive.connectsTo === undefined && other.primitive.hostedBy === undefined
     ? "in which it runs"
     : "which it needs";
@@ -273,9 +232,7 @@ function relationText(
 
 /** "starts on n1", "restarts", "moves to n2". */
 function moveText(decisions: Decisions, instance: Instance): string {
-  const target = stepsOf(decisions, instance).find(
-    ({ operation, blocked }) => operation === "start" && blocked === undefined,
-  )?.node;
+  const target = stepsOf(decisions, instance).find(({ operation, blocked }) => operation === "start" && !blocked)?.node;
   const source = instance.active[0]?.node;
   if (target === undefined) return "stops";
   if (source === undefined) return `starts on ${target.name}`;

@@ -1,23 +1,23 @@
 // Reasons that lie in a constraint, or in the order of a group.
 
-import type { Element } from "../../../../kernel/cib/element.ts";
-import { childNamed } from "../../../../kernel/cib/element.ts";
-import { given } from "../../../../kernel/objects.ts";
+import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { formatRoughDuration } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import { compareNames } from "../../../../model/values/text.ts";
 import type { Cluster, Colocation, Location, Origin, TicketDependency } from "../../compile/cluster.ts";
 import type { Role } from "../../define/definitions.ts";
-import type { Instance, Node, Service } from "../../observe/state.ts";
-import type { Attachment } from "../../place/placement.ts";
+import type { Instance, Node } from "../../observe/state.ts";
+import type { Source } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
+import { cause } from "./cause.ts";
 
 /** Above this, nodes are counted instead of named. */
 const MAX_NAMES = 4;
 
-function idsOf({ constraint, element }: Origin): Pick<Reason, "constraint" | "element"> {
-  return { constraint, ...given({ element }) };
+/** The group of a member. */
+export function groupId({ primitive }: Instance): string | undefined {
+  return primitive.ancestors[0]?.attributes["id"];
 }
 
 function isSpecific(role: Role | undefined): role is "Promoted" | "Unpromoted" {
@@ -38,19 +38,15 @@ export function locationReason(cluster: Cluster, location: Location, node: Node)
     ruleText(cluster, origin, node),
     expiresInSeconds === undefined ? "" : `, which its dates can change in ${formatRoughDuration(expiresInSeconds)}`,
   ];
-  const about = { ...idsOf(origin), node: node.name, score, ...given({ expiresInSeconds }) };
-  return { code: isBan ? "location-ban" : "location", text: parts.join(""), ...about };
+  const about = { node, score, expiresInSeconds, ...origin };
+  return cause(isBan ? "location-ban" : "location", parts.join(""), about);
 }
 
 /** Names the rule, and the node's values of the attributes that it tests. */
 function ruleText({ definitions }: Cluster, origin: Origin, node: Node): string {
-  const constraint = childNamed(
-    childNamed(definitions.configuration, "constraints"),
-    "rsc_location",
-    origin.constraint,
-  );
-  const rule = constraint?.children
-    .map((part) => definitions.ruleInput.resolve?.(part) ?? part)
+  const constraints = childNamed(definitions.configuration, "constraints");
+  const rule = childNamed(constraints, "rsc_location", origin.constraint)
+    ?.children.map((part) => definitions.ruleInput.resolve?.(part) ?? part)
     .find(({ name, attributes }) => name === "rule" && attributes["id"] === origin.element);
   if (rule === undefined) return "";
 
@@ -69,7 +65,7 @@ export function ticketReason({ ticket, role, origin: { constraint } }: TicketDep
   const state = ticket.granted ? "is in standby" : "is not granted to this site";
   const as = isSpecific(role) ? ` as ${role.toLowerCase()}` : "";
   const text = `ticket ${ticket.id} ${state}, and ticket constraint ${constraint} makes it need that${as}`;
-  return { code: "ticket", text, ticket: ticket.id, constraint };
+  return cause("ticket", text, { ticket: ticket.id, constraint });
 }
 
 /** "is on n1", "is to be on n2", "is stopped". */
@@ -86,18 +82,12 @@ function whereText(decisions: Decisions, instances: readonly Instance[], role?: 
   return `${is} on ${names.length <= MAX_NAMES ? names.join(" and ") : `${names.length} nodes`}`;
 }
 
-/** An attachment's effect on the instance that follows. */
-export function attachmentReason(decisions: Decisions, attachment: Attachment): Reason {
-  if (attachment.kind === "colocation") return colocationReason(decisions, attachment.colocation);
-
-  const { kind, primary } = attachment;
-  const place = whereText(decisions, [primary]);
-  const group = primary.primitive.ancestors[0]?.attributes["id"];
-  const relation = kind === "group" ? `is after ${primary.id} in the group ${group}` : `belongs to ${primary.id}`;
-  return { code: "member", text: `it ${relation}, which ${place}`, resource: primary.id, score: INFINITY };
+export function memberReason(decisions: Decisions, primary: Instance, relation: string): Reason {
+  const text = `it ${relation}, which ${whereText(decisions, [primary])}`;
+  return cause("member", text, { resource: primary.id, score: INFINITY });
 }
 
-function colocationReason(decisions: Decisions, colocation: Colocation): Reason {
+export function colocationReason(decisions: Decisions, colocation: Colocation): Reason {
   const { primary, primaryRole: role, score, attribute, origin } = colocation;
   const isStrict = Math.abs(score) >= INFINITY;
   const verb =
@@ -109,29 +99,19 @@ function colocationReason(decisions: Decisions, colocation: Colocation): Reason 
     service.definition.kind !== "bundle" || primitive.implicit === (isSpecific(role) ? undefined : "container");
   const place = whereText(decisions, primary.rows.flat().filter(isSeen), role);
   const by = attribute === "#uname" ? "" : `, by ${attribute}`;
-  return {
-    code: score >= 0 ? "colocation" : "anti-colocation",
-    text: `it ${verb} ${partner}, which ${place}${by} (colocation ${origin.constraint}, ${formatScore(score)})`,
-    resource: primary.id,
-    score,
-    ...idsOf(origin),
-  };
+  const text = `it ${verb} ${partner}, which ${place}${by} (colocation ${origin.constraint}, ${formatScore(score)})`;
+  return cause(score >= 0 ? "colocation" : "anti-colocation", text, { resource: primary.id, score, ...origin });
 }
 
 /** An attachment's effect on the instance that is followed. `change` is what it adds to the node's score. */
-export function dependentReason(
-  dependent: Instance | Service,
-  attachment: Attachment,
-  node: Node,
-  change: number,
-): Reason {
-  const colocation = attachment.kind === "colocation" ? attachment.colocation : undefined;
-  const { id } = colocation?.dependent ?? dependent;
+export function dependentReason(why: Extract<Source, { kind: "dependent" }>, node: Node, change: number): Reason {
+  const colocation = why.attachment.kind === "colocation" ? why.attachment.colocation : undefined;
+  const { id } = colocation?.dependent ?? why.dependent;
   const score = colocation?.score ?? INFINITY;
 
   const aim = score >= 0 ? "is to be with it" : "is to keep away from it";
   const preference = change > 0 === score >= 0 ? "prefers" : "avoids";
   const source = colocation === undefined ? "" : ` (colocation ${colocation.origin.constraint}, ${formatScore(score)})`;
   const text = `${id}, which ${aim}, ${preference} ${node.name}${source}`;
-  return { code: "dependent", text, resource: id, node: node.name, score, ...(colocation && idsOf(colocation.origin)) };
+  return cause("dependent", text, { resource: id, node, score, ...colocation?.origin });
 }

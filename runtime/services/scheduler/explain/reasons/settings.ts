@@ -6,13 +6,14 @@ import type { Cluster } from "../../compile/cluster.ts";
 import { isHalted } from "../../observe/queries.ts";
 import type { Instance } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
+import { cause } from "./cause.ts";
 import { metaOrigin, propertyElement, withElement } from "./elements.ts";
 import { openFailure } from "./failures.ts";
 import { unavailableReason } from "./nodes.ts";
 import { ticketReason } from "./relations.ts";
 
 export function propertyReason(cluster: Cluster, code: string, option: string, text: string): Reason {
-  return withElement({ code, text, option }, propertyElement(cluster, option));
+  return withElement(cause(code, text, { option }), propertyElement(cluster, option));
 }
 
 export function noQuorumReason(cluster: Cluster): Reason {
@@ -23,14 +24,14 @@ export function noQuorumReason(cluster: Cluster): Reason {
 export function metaReason(cluster: Cluster, instance: Instance, name: string): Reason {
   const { owner, element } = metaOrigin(cluster, instance, name);
   const text = `${name} of ${owner} is ${instance.primitive.meta.get(name)}`;
-  return withElement({ code: name, text, option: name, resource: owner }, element);
+  return withElement(cause(name, text, { option: name, resource: owner }), element);
 }
 
 export function removedReason({ id, service }: Instance): Reason {
   if (service.orphan || service.pool === undefined)
-    return { code: "removed", text: "it is no longer configured", resource: id };
+    return cause("removed", "it is no longer configured", { resource: id });
   const text = `${service.id} has all of its ${service.pool.size} instances already (clone-max)`;
-  return { code: "clone-max", text, resource: service.id, option: "clone-max" };
+  return cause("clone-max", text, { resource: service.id, option: "clone-max" });
 }
 
 export function multipleActiveReason(cluster: Cluster, instance: Instance): Reason {
@@ -38,22 +39,18 @@ export function multipleActiveReason(cluster: Cluster, instance: Instance): Reas
   const policy = primitive.settings.multipleActive;
   const names = active.map(({ node }) => node.name).join(", ");
   if (policy === "stop_start" || policy === "stop_unexpected")
-    return { code: "multiple-active", text: `it is active on several nodes at once (${names})`, resource: id };
+    return cause("multiple-active", `it is active on several nodes at once (${names})`, { resource: id });
 
   const text = `it is active on several nodes at once (${names}; multiple-active=${policy})`;
   const { element } = metaOrigin(cluster, instance, "multiple-active");
-  return withElement({ code: "multiple-active", text, option: "multiple-active", resource: id }, element);
+  return withElement(cause("multiple-active", text, { option: "multiple-active", resource: id }), element);
 }
 
 /** Why the cluster leaves an instance alone. Never empty. */
 export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   const { maintenance } = cluster.definitions.properties;
   if (isHalted(cluster)) {
-    const element = propertyElement(cluster, "fencing-enabled");
-    const enabled = withElement(
-      { code: "no-fence-device", text: "fencing is enabled", option: "fencing-enabled" },
-      element,
-    );
+    const enabled = propertyReason(cluster, "no-fence-device", "fencing-enabled", "fencing is enabled");
     return [{ ...enabled, text: `${enabled.text} and there is no fence device, so nothing is changed` }];
   }
   if (maintenance) return [propertyReason(cluster, "maintenance-mode", "maintenance-mode", "maintenance-mode is true")];
@@ -63,7 +60,7 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
 
   const reasons = [...blockedReasons(cluster, instance), ...optionReasons(cluster, instance)];
   if (reasons.length > 0) return reasons;
-  if (!instance.removed) return [{ code: "unmanaged", text: "what it belongs to or runs in is not managed" }];
+  if (!instance.removed) return [cause("unmanaged", "what it belongs to or runs in is not managed")];
   const option = "stop-orphan-resources";
   const text = `it is no longer configured, and ${option} is false`;
   return [{ ...propertyReason(cluster, "removed", option, text), resource: instance.id }];

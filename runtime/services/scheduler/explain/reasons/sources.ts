@@ -1,6 +1,5 @@
 // Words the source of a score term or of a placement decision.
 
-import { given } from "../../../../kernel/objects.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
@@ -8,10 +7,11 @@ import type { Fact, Instance, Node, Service } from "../../observe/state.ts";
 import type { Source, Term, TieRule } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
+import { cause } from "./cause.ts";
 import { metaOrigin, nodeAttributeElement, withElement } from "./elements.ts";
 import { failCountReason, failureReason } from "./failures.ts";
 import { healthReason, unavailableReason } from "./nodes.ts";
-import { attachmentReason, dependentReason, locationReason, ticketReason } from "./relations.ts";
+import { colocationReason, dependentReason, groupId, locationReason, memberReason, ticketReason } from "./relations.ts";
 import {
   frozenReasons,
   metaReason,
@@ -37,137 +37,110 @@ export function termReason(question: Question, term: Term): Reason {
 }
 
 /** `score` is what the source adds on the node. */
-export function sourceReason(question: Question, source: Source, score = 0): Reason {
-  const { decisions, node } = question;
-  const { cluster } = decisions;
-  switch (source.kind) {
-    case "location":
-      return locationReason(cluster, source.location, node);
-    case "colocation":
-    case "group":
-    case "host":
-      return attachmentReason(decisions, source);
-    case "dependent":
-      return (
-        bannedDependent(question, source.dependent, score) ??
-        dependentReason(source.dependent, source.attachment, node, score)
-      );
-    case "ticket":
-      return ticketReason(source.dependency);
-    case "unavailable":
-      return unavailableReason(cluster, node, source.state);
-    case "health":
-      return healthReason(cluster, node, score);
-    case "failures":
-      return failCountReason(cluster, source.instance, source.fact);
-    case "excluding-failure":
-    case "recovery":
-      return exclusionReason(source.fact, node);
-    case "shutdown-lock":
-      return lockReason(cluster, source.fact);
-    case "capacity":
-      return capacityReason(question, source.instances);
-    case "tie":
-      return tieReason(question, source.rule);
-    case "promotion-score":
-    case "no-promotion-score":
-      return promotionScoreReason(
-        cluster,
-        source.instance,
-        node,
-        source.kind === "promotion-score" ? score : undefined,
-      );
-    case "member-stopped":
-      return { code: "member", text: `${source.instance.id} in its group does not run`, resource: source.instance.id };
-    default: {
-      const word: (question: Question, score: number) => Reason = PLAIN_SOURCES[source.kind];
-      return word(question, score);
-    }
-  }
+export function sourceReason<K extends Kind>(question: Question, source: Of<K>, score = 0): Reason {
+  const { decisions, instance, node } = question;
+  const context = { decisions, cluster: decisions.cluster, instance, service: instance.service, node, score };
+  const kind: K = source.kind;
+  return SOURCES[kind](context, source);
 }
 
-/** The sources that say all by their kind. */
-const PLAIN_SOURCES = {
-  stickiness: ({ node: { name } }, score) => ({
-    code: "stickiness",
-    text: `it is on ${name} already (resource-stickiness ${formatScore(score)})`,
-    node: name,
-    score,
-  }),
-  "base-score": ({ node: { name } }, score) => ({
-    code: "base-score",
-    text: `the score of ${name} itself is ${formatScore(score)}`,
-    node: name,
-    score,
-  }),
-  "negative-for-all": ({ instance: { service }, node: { name } }) => ({
-    code: "clone-banned",
-    text: `${service.id} as a whole has a score below zero on ${name}`,
-    resource: service.id,
-    node: name,
-  }),
-  mispaired: ({ instance: { service } }) => ({
-    code: "colocation",
-    text: `${service.id} is interleaved, so its first colocation with a clone chooses the node, and another of its colocations excludes that node`,
-    resource: service.id,
-  }),
-  "split-group": ({ instance: { service }, node: { name } }, score) => ({
-    code: "colocation",
-    text: `it is on ${name} already, and a colocation among the members of ${service.id} lets them stay apart`,
-    resource: service.id,
-    node: name,
-    score,
-  }),
-  "target-role": ({ decisions, instance }) => metaReason(decisions.cluster, instance, "target-role"),
-  removed: ({ instance }) => removedReason(instance),
-  "multiple-active": ({ decisions, instance }) => multipleActiveReason(decisions.cluster, instance),
-  frozen: frozenReason,
-  "no-quorum": ({ decisions }) => noQuorumReason(decisions.cluster),
-  "stop-all": ({ decisions }) =>
-    propertyReason(decisions.cluster, "stop-all", "stop-all-resources", "stop-all-resources is true"),
-  "opt-in": ({ decisions, node: { name } }) => ({
-    ...propertyReason(
-      decisions.cluster,
-      "not-allowed",
-      "symmetric-cluster",
-      `nothing allows it on ${name} (symmetric-cluster=false)`,
-    ),
-    node: name,
-  }),
+interface Context extends Question {
+  readonly cluster: Cluster;
+  readonly service: Service;
+  readonly score: number;
+}
+
+type Kind = Source["kind"];
+type Of<K extends Kind> = Source & { readonly kind: K };
+
+export const NO_NODE = cause("no-node", "no node is left that may run it");
+
+const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reason } = {
+  // Constraints and groups
+  location: ({ cluster, node }, { location }) => locationReason(cluster, location, node),
+  colocation: ({ decisions }, { colocation }) => colocationReason(decisions, colocation),
+  group: ({ decisions }, { primary }) =>
+    memberReason(decisions, primary, `is after ${primary.id} in the group ${groupId(primary)}`),
+  host: ({ decisions }, { primary }) => memberReason(decisions, primary, `belongs to ${primary.id}`),
+  dependent: (context, source) =>
+    bannedDependent(context, source.dependent) ?? dependentReason(source, context.node, context.score),
+  ticket: (_, { dependency }) => ticketReason(dependency),
   "exclusive-discovery": discoveryReason,
-  "members-only": ({ instance: { primitive }, node: { name } }) => ({
-    code: "remote-node",
-    text: `${name} is a remote or guest node, where ${primitive.isFenceDevice ? "a fence device" : primitive.connectsTo === undefined ? "a guest's machine" : "a connection"} cannot be`,
-    node: name,
-  }),
-  "bundle-node": bundleReason,
-  "per-node-limit": perNodeReason,
-  "promoted-max": promotedMaxReason,
-  "promoted-per-node-limit": ({ instance: { service }, node: { name } }) => ({
-    code: "promotion-impossible",
-    text: `${name} has as many promoted instances of ${service.id} as it may (promoted-node-max ${service.pool?.promotedPerNode})`,
-    resource: service.id,
-    node: name,
-  }),
-  "best-score": ({ node: { name } }) => ({ code: "best-score", text: `${name} has the best score`, node: name }),
-  "no-node": () => ({ code: "no-node", text: "no node is left that may run it" }),
-} satisfies Partial<Record<Source["kind"], (question: Question, score: number) => Reason>>;
+  mispaired: ({ service: { id } }) => {
+    const text = `${id} is interleaved, so its first colocation with a clone chooses the node, and another of its colocations excludes that node`;
+    return cause("colocation", text, { resource: id });
+  },
+  "split-group": ({ service: { id }, node, score }) => {
+    const text = `it is on ${node.name} already, and a colocation among the members of ${id} lets them stay apart`;
+    return cause("colocation", text, { resource: id, node, score });
+  },
 
-function frozenReason({ decisions, instance }: Question): Reason {
-  const state = instance.frozen === "failed" ? "blocked" : "not managed";
-  return {
-    code: "unmanaged",
-    text: `it is ${state}, so it stays as it is`,
-    because: frozenReasons(decisions.cluster, instance),
-  };
-}
+  // The node
+  unavailable: ({ cluster, node }, { state }) => unavailableReason(cluster, node, state),
+  health: ({ cluster, node, score }) => healthReason(cluster, node, score),
+  capacity: capacityReason,
+  "base-score": ({ node, score }) =>
+    cause("base-score", `the score of ${node.name} itself is ${formatScore(score)}`, { node, score }),
+  "bundle-node": bundleReason,
+  "members-only": ({ instance: { primitive }, node }) => {
+    const other = primitive.connectsTo === undefined ? "a guest's machine" : "a connection";
+    const what = primitive.isFenceDevice ? "a fence device" : other;
+    return cause("remote-node", `${node.name} is a remote or guest node, where ${what} cannot be`, { node });
+  },
+
+  // The history
+  stickiness: ({ node, score }) =>
+    cause("stickiness", `it is on ${node.name} already (resource-stickiness ${formatScore(score)})`, { node, score }),
+  failures: ({ cluster }, { instance, fact }) => failCountReason(cluster, instance, fact),
+  "excluding-failure": ({ node }, { fact }) => exclusionReason(fact, node),
+  recovery: ({ node }, { fact }) => exclusionReason(fact, node),
+  "shutdown-lock": ({ cluster }, { fact }) => lockReason(cluster, fact),
+  "multiple-active": ({ cluster, instance }) => multipleActiveReason(cluster, instance),
+
+  // Settings
+  "target-role": ({ cluster, instance }) => metaReason(cluster, instance, "target-role"),
+  removed: ({ instance }) => removedReason(instance),
+  "no-quorum": ({ cluster }) => noQuorumReason(cluster),
+  "stop-all": ({ cluster }) => propertyReason(cluster, "stop-all", "stop-all-resources", "stop-all-resources is true"),
+  "opt-in": ({ cluster, node }) => {
+    const text = `nothing allows it on ${node.name} (symmetric-cluster=false)`;
+    return { ...propertyReason(cluster, "not-allowed", "symmetric-cluster", text), node: node.name };
+  },
+  frozen: ({ cluster, instance }) => {
+    const state = instance.frozen === "failed" ? "blocked" : "not managed";
+    return cause("unmanaged", `it is ${state}, so it stays as it is`, { because: frozenReasons(cluster, instance) });
+  },
+
+  // Clones and their promotion
+  "negative-for-all": ({ service: { id }, node }) =>
+    cause("clone-banned", `${id} as a whole has a score below zero on ${node.name}`, { resource: id, node }),
+  "per-node-limit": ({ service: { id, pool }, node }) => {
+    const limit = pool?.perNode ?? 1;
+    const count = limit === 1 ? "an instance" : `${limit} instances`;
+    const text = `${node.name} has ${count} of ${id} already (at most ${limit} on a node)`;
+    return cause("clone-node-max", text, { resource: id, node });
+  },
+  "promoted-max": ({ cluster, instance, service: { id, pool } }) => {
+    const count = pool?.promotedMax === 1 ? "one promoted instance" : `${pool?.promotedMax} promoted instances`;
+    const reason = cause("promoted-max", `${id} is to have ${count} and has that elsewhere`, { resource: id });
+    return withElement(reason, metaOrigin(cluster, instance, "promoted-max").element);
+  },
+  "promoted-per-node-limit": ({ service: { id, pool }, node }) => {
+    const text = `${node.name} has as many promoted instances of ${id} as it may (promoted-node-max ${pool?.promotedPerNode})`;
+    return cause("promotion-impossible", text, { resource: id, node });
+  },
+  "promotion-score": ({ cluster, node, score }, { instance }) => promotionScoreReason(cluster, instance, node, score),
+  "no-promotion-score": ({ cluster, node }, { instance }) => promotionScoreReason(cluster, instance, node),
+  "member-stopped": (_, { instance: { id } }) => cause("member", `${id} in its group does not run`, { resource: id }),
+
+  // The decision
+  "best-score": ({ node }) => cause("best-score", `${node.name} has the best score`, { node }),
+  tie: tieReason,
+  "no-node": () => NO_NODE,
+};
 
 /** A ban that comes from a dependent is best told by the dependent's own reason. */
-function bannedDependent(
-  { decisions, node }: Question,
-  dependent: Instance | Service,
-  score: number,
-): Reason | undefined {
+function bannedDependent({ decisions, node, score }: Context, dependent: Instance | Service): Reason | undefined {
   if (score > -INFINITY) return undefined;
 
   for (const instance of "row" in dependent ? [dependent] : dependent.rows.flatMap((row) => row.instances)) {
@@ -185,13 +158,7 @@ function bannedDependent(
 }
 
 /** The bans that do not follow from another resource's place. */
-const INHERENT: ReadonlySet<Source["kind"]> = new Set([
-  "location",
-  "failures",
-  "excluding-failure",
-  "members-only",
-  "opt-in",
-]);
+const INHERENT: ReadonlySet<Kind> = new Set(["location", "failures", "excluding-failure", "members-only", "opt-in"]);
 
 function exclusionReason({ node: failedOn, excludes, failed }: Fact, node: Node): Reason {
   const failure = excludes?.failure ?? failed?.failure;
@@ -207,10 +174,10 @@ function lockReason({ definitions }: Cluster, { node, lockedAtEpochSeconds = 0 }
     limitSeconds > 0 ? lockedAtEpochSeconds + limitSeconds - definitions.nowEpochSeconds : undefined;
   const ends = expiresInSeconds === undefined ? "" : `, for ${formatRoughDuration(expiresInSeconds)} more`;
   const text = `it waits for ${node.name}, which was shut down cleanly (shutdown-lock)${ends}`;
-  return { code: "shutdown-lock", text, option: "shutdown-lock", node: node.name, ...given({ expiresInSeconds }) };
+  return cause("shutdown-lock", text, { option: "shutdown-lock", node, expiresInSeconds });
 }
 
-function capacityReason({ decisions, instance, node }: Question, instances: readonly Instance[]): Reason {
+function capacityReason({ decisions, instance, node }: Context, { instances }: Of<"capacity">): Reason {
   const { sequence } = decisions.placement;
   const earlier = sequence
     .slice(0, sequence.indexOf(instance))
@@ -225,95 +192,50 @@ function capacityReason({ decisions, instance, node }: Question, instances: read
   });
   const subject = instances.length === 1 ? "it" : "it and what goes with it";
   const amounts = shortages.length === 0 ? "" : ` (${shortages.join("; ")})`;
-  return {
-    code: "utilization",
-    text: `${node.name} has too little capacity for ${subject}${amounts}`,
-    node: node.name,
-  };
+  return cause("utilization", `${node.name} has too little capacity for ${subject}${amounts}`, { node });
 }
 
-const TIE_BREAKS: Readonly<Record<TieRule, readonly [code: string, text: (node: string) => string]>> = {
-  current: ["tie-current", (node) => `it is on ${node} already`],
-  capacity: ["tie-capacity", (node) => `${node} has more capacity left`],
-  load: ["tie-count", (node) => `${node} has fewer resources`],
-  name: ["tie-name", (node) => `${node} comes first by its name`],
+export const TIE_BREAKS: Readonly<Record<TieRule, (winner: Node) => Reason>> = {
+  current: ({ name }) => cause("tie-current", `it is on ${name} already`),
+  capacity: ({ name }) => cause("tie-capacity", `${name} has more capacity left`),
+  load: ({ name }) => cause("tie-count", `${name} has fewer resources`),
+  name: ({ name }) => cause("tie-name", `${name} comes first by its name`),
 };
 
 /** For the chosen node. */
-function tieReason({ decisions, instance, node }: Question, rule: TieRule): Reason {
-  const assignment = assignmentOf(decisions, instance);
-  const rivals = decisions.cluster.nodes.filter(
-    (other) => other !== node && scoreOn(assignment, other) === scoreOn(assignment, node),
-  );
-  const { code, text } = tieBreak(rule, node);
-  return {
-    code,
-    text: `${rivals.map(({ name }) => name).join(" and ")} would do as well, but ${text}`,
-    node: node.name,
-  };
-}
-
-export function tieBreak(rule: TieRule, winner: Node): Reason {
-  const [code, text] = TIE_BREAKS[rule];
-  return { code, text: text(winner.name) };
+function tieReason({ decisions, cluster, instance, node }: Context, { rule }: Of<"tie">): Reason {
+  const own = assignmentOf(decisions, instance);
+  const rivals = cluster.nodes.filter((other) => other !== node && scoreOn(own, other) === scoreOn(own, node));
+  const { code, text } = TIE_BREAKS[rule](node);
+  return cause(code, `${rivals.map(({ name }) => name).join(" and ")} would do as well, but ${text}`, { node });
 }
 
 function promotionScoreReason(cluster: Cluster, { primitive, service }: Instance, node: Node, score?: number): Reason {
   const name = `master-${primitive.id}`;
-  const about = {
-    resource: service.id,
-    node: node.name,
-    ...given({ element: nodeAttributeElement(cluster, node, name) }),
-  };
+  const about = { resource: service.id, node, element: nodeAttributeElement(cluster, node, name) };
   if (score === undefined) {
     const text = `it is not promoted, having no promotion score on ${node.name} (node attribute ${name})`;
-    return { code: "no-promotion-score", text, ...about };
+    return cause("no-promotion-score", text, about);
   }
   const text = `its agent gives it promotion score ${formatScore(score)} (${name}) on ${node.name}`;
-  return { code: "promotion-score", text, ...about, score };
+  return cause("promotion-score", text, { ...about, score });
 }
 
-function discoveryReason({ decisions, instance }: Question): Reason {
-  const location = decisions.cluster.locations.find(
-    ({ discovery, subject }) => discovery === "exclusive" && subject.service === instance.service,
-  );
+function discoveryReason({ cluster, service }: Context): Reason {
+  const location = cluster.locations.find((one) => one.discovery === "exclusive" && one.subject.service === service);
   const constraint = location?.origin.constraint;
   const text = `location ${constraint} with resource-discovery=exclusive allows other nodes only`;
-  return { code: "discovery", text, ...given({ constraint }) };
+  return cause("discovery", text, { constraint });
 }
 
-function bundleReason({ decisions, instance, node }: Question, score: number): Reason {
-  const { service, primitive } = instance;
-  if (score > 0)
-    return { code: "bundle", text: `it belongs into the containers of ${service.id}`, resource: service.id };
+function bundleReason({ cluster, instance: { primitive }, service, node, score }: Context): Reason {
+  if (score > 0) return cause("bundle", `it belongs into the containers of ${service.id}`, { resource: service.id });
 
-  const bundle = decisions.cluster.links.get(node)?.connection.service;
+  const bundle = cluster.links.get(node)?.connection.service;
   if (bundle?.definition.kind !== "bundle")
-    return { code: "container", text: `it runs inside of ${service.id} only`, node: node.name, resource: service.id };
+    return cause("container", `it runs inside of ${service.id} only`, { node, resource: service.id });
 
   const isContent = bundle === service && primitive.implicit === undefined;
   const rest = isContent ? "and it belongs elsewhere in that" : "where only what belongs to that runs";
-  return {
-    code: "bundle-node",
-    text: `${node.name} is inside of ${bundle.id}, ${rest}`,
-    node: node.name,
-    resource: bundle.id,
-  };
-}
-
-function perNodeReason({ instance: { service }, node }: Question): Reason {
-  const limit = service.pool?.perNode ?? 1;
-  const count = limit === 1 ? "an instance" : `${limit} instances`;
-  const text = `${node.name} has ${count} of ${service.id} already (at most ${limit} on a node)`;
-  return { code: "clone-node-max", text, resource: service.id, node: node.name };
-}
-
-function promotedMaxReason({ decisions, instance }: Question): Reason {
-  const { id, pool } = instance.service;
-  const count = pool?.promotedMax === 1 ? "one promoted instance" : `${pool?.promotedMax} promoted instances`;
-  const { element } = metaOrigin(decisions.cluster, instance, "promoted-max");
-  return withElement(
-    { code: "promoted-max", text: `${id} is to have ${count} and has that elsewhere`, resource: id },
-    element,
-  );
+  return cause("bundle-node", `${node.name} is inside of ${bundle.id}, ${rest}`, { node, resource: bundle.id });
 }

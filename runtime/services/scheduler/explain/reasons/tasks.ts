@@ -7,12 +7,13 @@ import type { Task } from "../../order/plan.ts";
 import type { Reason } from "../../result.ts";
 import type { Claim, NodeStep, RoleStep } from "../../steps/step.ts";
 import type { Decisions } from "../decisions.ts";
+import { cause } from "./cause.ts";
 import { premiseReasons } from "./premises.ts";
 import { frozenReasons, removedReason } from "./settings.ts";
 
 /** Shared, because there is one probe for each resource and node. */
-const PROBE: Reason = { code: "probe", text: "it is not known yet whether it runs there" };
-const NOTIFY: Reason = { code: "notify", text: "another instance changes (notify=true)" };
+const PROBE = cause("probe", "it is not known yet whether it runs there");
+const NOTIFY = cause("notify", "another instance changes (notify=true)");
 
 const CLAIMS = {
   start: "start",
@@ -44,10 +45,10 @@ export function blockReasons(decisions: Decisions, step: RoleStep | NodeStep): R
 }
 
 /** Why nothing has to run for a step. */
-export function impliedReason({ implied, node: { name } }: RoleStep): Reason {
-  if (implied === "migration") return { code: "migration", text: "it is live-migrated", node: name };
-  if (implied === "expected") return { code: "expected", text: "it stays where it is meant to be", node: name };
-  return { code: "fencing", text: `fencing ${name} does that`, node: name };
+export function impliedReason({ implied, node }: RoleStep): Reason {
+  if (implied === "migration") return cause("migration", "it is live-migrated", { node });
+  if (implied === "expected") return cause("expected", "it stays where it is meant to be", { node });
+  return cause("fencing", `fencing ${node.name} does that`, { node });
 }
 
 function choreReason({ cluster }: Decisions, chore: Chore): Reason | undefined {
@@ -55,27 +56,23 @@ function choreReason({ cluster }: Decisions, chore: Chore): Reason | undefined {
   if (chore.kind === "probe") return PROBE;
   if (chore.kind === "notify") return NOTIFY;
   if (chore.kind === "monitor")
-    return { code: "monitor", text: `it is to be monitored every ${chore.operation.intervalMs / 1000} s` };
+    return cause("monitor", `it is to be monitored every ${chore.operation.intervalMs / 1000} s`);
 
   const { instance, node } = chore;
-  const about = { resource: instance.id, node: node.name };
+  const about = { resource: instance.id, node };
   const [paused] = chore.kind === "cancel" && chore.why === "maintenance" ? frozenReasons(cluster, instance) : [];
   if (paused !== undefined) return { ...paused, text: `nothing is monitored in maintenance, and ${paused.text}` };
   if (instance.service.orphan) return removedReason(instance);
 
   if (chore.kind === "cancel") {
     const operation = `${chore.name} every ${formatRoughDuration(chore.intervalMs / 1000)}`;
-    return {
-      code: "operation-removed",
-      text: `its ${operation} is not configured, or not for its role there`,
-      ...about,
-    };
+    return cause("operation-removed", `its ${operation} is not configured, or not for its role there`, about);
   }
   if (chore.kind === "clear-failures") {
     const text = `its failures on ${node.name} no longer count (failure-timeout, or changed since)`;
-    return { code: "failures-outdated", text, ...about };
+    return cause("failures-outdated", text, about);
   }
   if (factOn(instance, node)?.agentChanged === true)
-    return { code: "agent-changed", text: "its agent has changed, so the old history is deleted", ...about };
-  return { code: "history-outdated", text: `its history on ${node.name} is out of date`, ...about };
+    return cause("agent-changed", "its agent has changed, so the old history is deleted", about);
+  return cause("history-outdated", `its history on ${node.name} is out of date`, about);
 }
