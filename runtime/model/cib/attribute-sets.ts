@@ -4,6 +4,7 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
 import { parseScore } from "../values/score.ts";
+import { sameText } from "../values/text.ts";
 
 /** Follows id-ref; undefined for a dangling reference. */
 export type Resolver = RuleInput["resolve"];
@@ -104,7 +105,7 @@ export function valuesOf(owner: Element | undefined, kind: string, input: RuleIn
 
 /** "#default" unsets an earlier value. */
 export function isDefault(value: string): boolean {
-  return value.toLowerCase() === "#default";
+  return sameText(value, "#default");
 }
 
 /** Whether an owner's sets of one kind depend on the time or on the node. */

@@ -81,7 +81,7 @@ class Reader {
   }
 
   text(name: string): string | undefined {
-    return this.values.get(propertyNames(name).find((alias) => this.values.has(alias)) ?? name);
+    return this.values.get(NAMES.get(name)?.find((alias) => this.values.has(alias)) ?? name);
   }
 
   flag(name: string, fallback: boolean): boolean {
@@ -92,6 +92,11 @@ class Reader {
     const value = this.text(name);
     if (value === undefined) return fallback;
     return value.startsWith("P") || (parseMilliseconds(value) ?? -1) >= 0 ? value : fallback;
+  }
+
+  milliseconds(name: string, fallbackMs: number): number {
+    const value = this.duration(name, "");
+    return value === "" ? fallbackMs : parseIntervalMs(value);
   }
 
   integer(name: string, fallback: string): string {
@@ -125,7 +130,7 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     fencingAction: reader.choice("fencing-action", ["reboot", "off"], "reboot"),
     fencingTimeout: reader.duration("fencing-timeout", "60s"),
     concurrentFencing: reader.flag("concurrent-fencing", true),
-    priorityFencingMs: parseIntervalMs(reader.duration("priority-fencing-delay", "0")),
+    priorityFencingMs: reader.milliseconds("priority-fencing-delay", 0),
     stopAll: reader.flag("stop-all-resources", false),
     symmetric: reader.flag("symmetric-cluster", true),
     noQuorumPolicy: noQuorumPolicyOf(reader, fencingEnabled),
@@ -136,8 +141,8 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     startupFencing: fencingEnabled && reader.flag("startup-fencing", true),
     placement: reader.choice("placement-strategy", ["default", "utilization", "minimal", "balanced"], "default"),
     shutdownLock,
-    shutdownLockMs: shutdownLock ? parseIntervalMs(reader.duration("shutdown-lock-limit", "0")) : 0,
-    nodePendingMs: parseIntervalMs(reader.duration("node-pending-timeout", "0")),
+    shutdownLockMs: shutdownLock ? reader.milliseconds("shutdown-lock-limit", 0) : 0,
+    nodePendingMs: reader.milliseconds("node-pending-timeout", 0),
     fenceRemoteWithoutQuorum: reader.flag("fence-remote-without-quorum", false),
     healthStrategy,
     healthBase: parseScore(reader.integer("node-health-base", "0")) ?? 0,
@@ -147,11 +152,11 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     migrationLimit: reader.integer("migration-limit", "-1"),
     clusterName: reader.text("cluster-name"),
     haveWatchdog: reader.flag("have-watchdog", false),
-    watchdogTimeoutMs: Math.max(0, parseIntervalMs(reader.duration("fencing-watchdog-timeout", "0"))),
+    watchdogTimeoutMs: reader.milliseconds("fencing-watchdog-timeout", 0),
     fenceReaction: reader.text("fencing-reaction")?.toLowerCase() === "panic" ? "panic" : "stop",
-    recheckIntervalMs: parseIntervalMs(reader.duration("cluster-recheck-interval", "15min")),
-    deadtimeMs: parseIntervalMs(reader.duration("dc-deadtime", "20s")),
-    shutdownEscalationMs: parseIntervalMs(reader.duration("shutdown-escalation", "20min")),
+    recheckIntervalMs: reader.milliseconds("cluster-recheck-interval", 15 * 60_000),
+    deadtimeMs: reader.milliseconds("dc-deadtime", 20_000),
+    shutdownEscalationMs: reader.milliseconds("shutdown-escalation", 20 * 60_000),
   };
 }
 

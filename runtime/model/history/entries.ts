@@ -2,6 +2,7 @@
 // Source of the format: Pacemaker Explained, "Operation History".
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { leadingInteger } from "../values/score.ts";
 
 /** The last result of one operation on one node. */
 export interface Entry {
@@ -44,12 +45,14 @@ export function historiesOf(nodeState: Element | undefined): readonly Element[] 
 
 /** The readable entries of an lrm_resource, oldest first. */
 export function entriesOf(history: Element): Entry[] {
-  const entries: Entry[] = [];
-  for (const child of history.children) {
-    const entry = child.name === "lrm_rsc_op" ? readEntry(child) : undefined;
-    if (entry !== undefined) entries.push(entry);
-  }
+  // `map` allocates no spare capacity, unlike `filter`.
+  const read = history.children.map(readEntry);
+  const entries = read.every(isEntry) ? read : read.filter(isEntry);
   return entries.length > 1 ? entries.sort(compareEntries) : entries;
+}
+
+function isEntry(entry: Entry | undefined): entry is Entry {
+  return entry !== undefined;
 }
 
 export function isProbe({ operation, intervalMs }: Pick<Entry, "operation" | "intervalMs">): boolean {
@@ -67,6 +70,8 @@ export function isFailureCopy({ element }: Entry): boolean {
 }
 
 function readEntry(element: Element): Entry | undefined {
+  if (element.name !== "lrm_rsc_op") return undefined;
+
   const { attributes } = element;
   const operation = attributes["operation"];
   const result = integer(attributes["rc-code"]);
@@ -87,8 +92,7 @@ function readEntry(element: Element): Entry | undefined {
 }
 
 function integer(text: string | undefined): number | undefined {
-  const value = text === undefined ? Number.NaN : Number.parseInt(text, 10);
-  return Number.isNaN(value) ? undefined : value;
+  return text === undefined ? undefined : leadingInteger(text);
 }
 
 /** Positions in a transition key. */

@@ -7,23 +7,26 @@ import { leadingInteger } from "./score.ts";
 export const MAX_INTERVAL_MS = 4_294_967_295;
 
 /** Only the spellings that Pacemaker reads correctly. It looks at the prefix alone, so "5milliseconds" and "5months" would be 5 minutes. */
-const UNITS_MS: readonly (readonly [unit: RegExp, milliseconds: number])[] = [
-  [/^(s|secs?|seconds?)?$/, 1000],
-  [/^(ms|msecs?)$/, 1],
-  [/^(us|usecs?)$/, 0.001],
-  [/^(m|mins?|minutes?)$/, 60_000],
-  [/^(h|hrs?|hours?)$/, 3_600_000],
+const UNITS = [
+  { spellings: ["", "s", "sec", "secs", "second", "seconds"], ms: 1000 },
+  { spellings: ["ms", "msec", "msecs"], ms: 1 },
+  { spellings: ["us", "usec", "usecs"], ms: 0.001 },
+  { spellings: ["m", "min", "mins", "minute", "minutes"], ms: 60_000 },
+  { spellings: ["h", "hr", "hrs", "hour", "hours"], ms: 3_600_000 },
 ];
+const UNIT_MS = new Map(UNITS.flatMap(({ spellings, ms }) => spellings.map((unit) => [unit, ms] as const)));
+const AMOUNT = /^\s*[+-]?\d[\d.]*/;
 
 /** Undefined if invalid. The result may be negative. */
 export function parseMilliseconds(text: string): number | undefined {
   const amount = leadingInteger(text);
   if (amount === undefined) return undefined;
-  const unit = text
-    .replace(/^\s*[+-]?\d+[\d.]*/, "")
-    .trim()
-    .toLowerCase();
-  const factor = UNITS_MS.find(([pattern]) => pattern.test(unit))?.[1];
+
+  // The first lookup serves the usual spelling, such as "20s".
+  const digits = `${amount}`;
+  const factor =
+    (text.startsWith(digits) ? UNIT_MS.get(text.slice(digits.length)) : undefined) ??
+    UNIT_MS.get(text.replace(AMOUNT, "").trim().toLowerCase());
   return factor === undefined ? undefined : Math.trunc(amount * factor);
 }
 

@@ -43,7 +43,7 @@ export function attributeHolds({ attributes }: Element, sources: AttributeSource
 
   const lookUp = VALUE_SOURCES.get(source.toLowerCase());
   const wanted = lookUp?.(value, sources);
-  const ordering = TYPES.get(type?.toLowerCase() ?? defaultType(operation, `${actual} ${wanted}`));
+  const ordering = TYPES.get(type?.toLowerCase() ?? defaultType(operation, actual, wanted));
   const accepts = COMPARISONS.get(operation);
   if (lookUp === undefined || ordering === undefined || accepts === undefined) return false;
 
@@ -52,9 +52,9 @@ export function attributeHolds({ attributes }: Element, sources: AttributeSource
   return accepts(ordering(actual, wanted));
 }
 
-function defaultType(operation: string, bothValues: string): string {
+function defaultType(operation: string, actual = "", wanted = ""): string {
   if (operation === "eq" || operation === "ne") return "string";
-  return bothValues.includes(".") ? "number" : "integer";
+  return actual.includes(".") || wanted.includes(".") ? "number" : "integer";
 }
 
 function compareIgnoringCase(actual: string, wanted: string): number {

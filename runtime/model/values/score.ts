@@ -25,9 +25,9 @@ export function leadingInteger(text: string): number | undefined {
   const first = sign === 43 || sign === 45 ? start + 1 : start;
   let end = first;
   let value = 0;
-  for (; ; end += 1) {
+  for (; end < text.length; end += 1) {
     const digit = text.charCodeAt(end) - 48;
-    if (!(digit >= 0 && digit <= 9)) break;
+    if (digit < 0 || digit > 9) break;
     value = value * 10 + digit;
   }
   if (end === first) return undefined;

@@ -48,6 +48,7 @@ export function compareText(one: string, other: string): number {
 const NUMBER_AT = /\d+/y;
 
 function numberAt(text: string, position: number): string | undefined {
+  if (text.charAt(position) > "9") return undefined;
   NUMBER_AT.lastIndex = position;
   return NUMBER_AT.exec(text)?.[0];
 }
