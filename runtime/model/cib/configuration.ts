@@ -5,6 +5,7 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
+import { flatMap } from "../../kernel/objects.ts";
 import { upgradeCib } from "../upgrade.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { dateHolds } from "../values/rule-dates.ts";
@@ -46,7 +47,7 @@ function parse(cib: Element): Parsed {
 function datesOf(configuration: Element, resolve: Resolver): Element[] {
   // Constraint rules are left to the scheduler, unless an attribute set references one.
   const sections = configuration.children.filter(({ name }) => name !== "constraints");
-  const found = new Set(sections.flatMap(({ children }) => children.flatMap(variableParts)));
+  const found = new Set(flatMap(sections, ({ children }) => flatMap(children, variableParts)));
   for (const part of found) {
     const target = part.name === "rule" ? resolve(part) : undefined;
     for (const inner of target?.children ?? []) found.add(inner);
@@ -81,6 +82,11 @@ export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: 
     known.readings.set(results, reading);
   }
   return reading;
+}
+
+/** Whether any attribute set depends on the time. */
+export function hasDateRules(cib: Element): boolean {
+  return parse(cib).dates.length > 0;
 }
 
 /** The next second at which the result of `configurationAt` may change, if any. */

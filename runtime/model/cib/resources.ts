@@ -1,14 +1,15 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { flatMap } from "../../kernel/objects.ts";
 import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
-import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
+import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 
 /** Strips the clone instance number. */
 export function baseId(resource: string): string {
-  return resource.replace(/:\d+$/, "");
+  return resource.includes(":") ? resource.replace(/:\d+$/, "") : resource;
 }
 
 const RESOURCE_ELEMENTS: ReadonlySet<string> = new Set(["primitive", "group", "clone", "master", "bundle"]);
@@ -62,12 +63,21 @@ function foreignReference(part: Element, scope: Element): string | undefined {
   return undefined;
 }
 
+/** Whether `withoutForeignSets` may find anything. It looks neither at pairs nor at inner resources. */
+function hasReferences(part: Element): boolean {
+  for (const child of part.children) {
+    if (child.name === "nvpair" || isResource(child)) continue;
+    if (child.attributes["id-ref"] !== undefined || hasReferences(child)) return true;
+  }
+  return false;
+}
+
 /** Drops the sets with an id-ref outside the resource and its template, as Pacemaker 3 does: a takeover must not change running parameters. */
-export function withoutForeignSets(resource: Element, onIgnored?: (reference: string) => void): Element {
+function withoutForeignSets(resource: Element, onIgnored: (reference: string) => void): Element {
   const filtered = (owner: Element): Element => {
     const kept = owner.children.filter((part) => {
       const reference = SETS.has(part.name) ? foreignReference(part, resource) : undefined;
-      if (reference !== undefined) onIgnored?.(reference);
+      if (reference !== undefined) onIgnored(reference);
       return reference === undefined;
     });
     return withChildren(owner, kept);
@@ -88,24 +98,25 @@ export interface Lineage {
 }
 
 /** Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input` names its agent. */
-export function readMeta(
+function readMeta(
   { config, parent }: Omit<Lineage, "meta">,
   defaults: Element | undefined,
   meta: Map<string, string>,
   input: RuleInput,
 ): void {
-  const inherit = (values: Iterable<readonly [string, string]>): void => {
-    for (const [name, value] of values) if (!meta.has(name) && !isDefault(value)) meta.set(name, value);
+  const inherit = (value: string, name: string): void => {
+    if (!meta.has(name) && !isDefault(value)) meta.set(name, value);
   };
 
   // The oldest schemas wrote options as XML attributes.
-  inherit(Object.entries(config.attributes));
+  const { attributes } = config;
+  for (const name in attributes) inherit(attributes[name] ?? "", name);
   readSets(config, "meta_attributes", meta, input);
   for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
-    inherit(valuesOf(ancestor.config, "meta_attributes", input));
+    valuesOf(ancestor.config, "meta_attributes", input).forEach(inherit);
   }
   readSets(defaults, "meta_attributes", meta, input);
-  inherit(parent?.meta ?? []);
+  parent?.meta.forEach(inherit);
 }
 
 /** The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node that runs it. */
@@ -129,6 +140,8 @@ export interface ConfiguredResource extends Lineage {
   readonly id: string;
   readonly parent: ConfiguredResource | undefined;
   readonly children: readonly ConfiguredResource[];
+  /** The id-refs for which sets were dropped from `config`. */
+  readonly foreignReferences: readonly string[];
 }
 
 const templatesOf = cachedPerConfiguration(({ element }) => {
@@ -148,13 +161,23 @@ export function readResource(
 ): ConfiguredResource {
   const template = templateOf(configuration, written);
   const merged = template === undefined ? written : withTemplate(written, template);
-  const config = variableParts(merged).length === 0 ? merged : withoutForeignSets(merged);
+  const foreignReferences: string[] = [];
+  const config = hasReferences(merged) ? withoutForeignSets(merged, (id) => foreignReferences.push(id)) : merged;
   const { id = "", class: resourceClass, provider, type } = config.attributes;
   const meta = new Map<string, string>();
   const children: ConfiguredResource[] = [];
-  const resource = { id, config, parent, meta, children };
+  const resource = { id, config, parent, meta, children, foreignReferences };
   const defaults = childNamed(configuration.element, "rsc_defaults");
-  readMeta(resource, defaults, meta, { resourceClass, provider, type, ...configuration.input });
+  const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = configuration.input;
+  readMeta(resource, defaults, meta, {
+    nowEpochSeconds,
+    zoneMinutes,
+    resolve,
+    changesAt,
+    resourceClass,
+    provider,
+    type,
+  });
   for (const child of written.children) {
     if (isResource(child)) children.push(readResource(configuration, child, resource));
   }
@@ -163,7 +186,7 @@ export function readResource(
 
 /** The primitives within a resource; itself, if it is one. */
 export function primitivesOf(resource: ConfiguredResource): ConfiguredResource[] {
-  return resource.config.name === "primitive" ? [resource] : resource.children.flatMap(primitivesOf);
+  return resource.config.name === "primitive" ? [resource] : flatMap(resource.children, primitivesOf);
 }
 
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */

@@ -1,7 +1,5 @@
 // The text whose MD5 is an operation's digest. Its bytes must not change: stored digests decide restarts.
 
-import { compareText } from "../../model/values/text.ts";
-
 const ESCAPES: Readonly<Record<string, string>> = {
   "&": "&amp;",
   "<": "&lt;",
@@ -18,11 +16,11 @@ function escapeAttribute(text: string): string {
     : text;
 }
 
-/** The text whose MD5 is the digest of a set of parameters. */
-export function digestText(parameters: ReadonlyMap<string, string>): string {
+/** The text whose MD5 is the digest of a set of parameters, or of those in it that count. */
+export function digestText(parameters: ReadonlyMap<string, string>, counts?: (name: string) => boolean): string {
   let text = " <parameters";
-  for (const name of [...parameters.keys()].sort(compareText)) {
-    text += ` ${name}="${escapeAttribute(parameters.get(name) ?? "")}"`;
+  for (const name of [...parameters.keys()].sort()) {
+    if (counts?.(name) !== false) text += ` ${name}="${escapeAttribute(parameters.get(name) ?? "")}"`;
   }
   return `${text}/>\n`;
 }
@@ -40,10 +38,9 @@ const NEVER_DIGESTED = new Set(["id", "crm_feature_set", "op-digest", "on_node",
 export function filterForDigest(all: ReadonlyMap<string, string>): Map<string, string> {
   const kept = new Map<string, string>();
   const interval = Number(all.get(INTERVAL) ?? 0);
-  for (const [name, value] of all) {
-    if (NEVER_DIGESTED.has(name)) continue;
-    if (name.startsWith("CRM_meta_") && !(interval > 0 && name === TIMEOUT)) continue;
-    kept.set(name, value);
-  }
+  all.forEach((value, name) => {
+    const isKept = name.startsWith("CRM_meta_") ? interval > 0 && name === TIMEOUT : !NEVER_DIGESTED.has(name);
+    if (isKept) kept.set(name, value);
+  });
   return kept;
 }

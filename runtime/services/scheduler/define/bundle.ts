@@ -9,6 +9,7 @@ import type { Bundle, Environment, Pool, Primitive, Replica } from "./definition
 import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
 import { CONNECTION_AGENT, type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
+import { errorIn } from "./problems.ts";
 import { clonePoolOf, countOf, settingsOf } from "./settings.ts";
 
 const MONITOR = { name: "monitor", interval: "60s" };
@@ -19,14 +20,14 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
   const engine = childNamed(config, "docker") ?? childNamed(config, "podman");
   if (engine?.attributes["image"] === undefined) {
     const text = `Bundle "${id}" has no <docker> or <podman> with an image, so it is ignored.`;
-    return { severity: "error", code: "bundle-without-container", element: id, text };
+    return errorIn(id, "bundle-without-container", text);
   }
 
   const network = childNamed(config, "network")?.attributes ?? {};
   const [inner] = resource.children;
   if (inner !== undefined && (network["ip-range-start"] ?? network["control-port"]) === undefined) {
     const text = `Bundle "${id}" has a resource inside, but neither ip-range-start nor control-port to reach it, so it is ignored. Set one of them in <network>.`;
-    return { severity: "error", code: "bundle-without-network", element: id, text };
+    return errorIn(id, "bundle-without-network", text);
   }
 
   const pool = poolOf(resource, engine, network);

@@ -1,9 +1,9 @@
 // Detects configuration changes by comparing the digests in the history with those of the definitions.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
 import { digestText, filterForDigest, metaName } from "../digest-text.ts";
-import { primitivesWithin } from "./define.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";
@@ -15,16 +15,13 @@ const TIMEOUT = metaName("timeout");
 /** Assumed to be secret where the history does not say. */
 const USUAL_SECRETS = "passwd password user";
 
-/** What an operation's digest covers, and that digest. */
-interface Fingerprint {
-  readonly values: Values;
-  readonly digest: string;
-  /** The digests of the parameters that force a restart, by the list of their names. */
-  readonly restartDigests: Map<string, string>;
+/** What the digests of an operation cover. */
+interface Call {
+  readonly primitive: Primitive;
+  readonly parameters: Values;
+  /** Only for a recurring operation. */
+  readonly timeoutMs: number | undefined;
 }
-
-/** By parameters and timeout. Most entries of a resource, on all nodes, share one. */
-const fingerprints = new WeakMap<Values, Map<number | undefined, Fingerprint>>();
 
 /** For a recurring operation, any result but "none" means that it must be rescheduled. */
 export function changeOf(definitions: Definitions, primitive: Primitive, node: NodeValues, entry: Element): Change {
@@ -36,7 +33,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
     const operation = findOperation(primitive.operations, operationName, intervalMs);
     const common = parametersOf(definitions, primitive, node, hostName);
     const parameters = operation === undefined ? common : withOperationParameters(definitions, common, operation, node);
-    const change = compare(definitions, primitive, fingerprintOf(definitions, parameters, timeoutMs), entry);
+    const change = compare(definitions, { primitive, parameters, timeoutMs }, entry);
     // A reload would not receive the operation's own parameters.
     return change === "reload" && parameters !== common ? "restart" : change;
   };
@@ -52,26 +49,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   return hosts.some((host) => compareAs(name, host) === "none") ? "none" : change;
 }
 
-/** `timeoutMs` is given only for a recurring operation. */
-function fingerprintOf(definitions: Definitions, parameters: Values, timeoutMs: number | undefined): Fingerprint {
-  const known = fingerprints.get(parameters) ?? new Map<number | undefined, Fingerprint>();
-  const cached = known.get(timeoutMs);
-  if (cached !== undefined) return cached;
-
-  const values = filterForDigest(parameters);
-  if (timeoutMs !== undefined) values.set(TIMEOUT, `${timeoutMs}`);
-  const fingerprint = { values, digest: digestOf(definitions, values), restartDigests: new Map<string, string>() };
-  fingerprints.set(parameters, known.set(timeoutMs, fingerprint));
-  return fingerprint;
-}
-
-function compare(
-  definitions: Definitions,
-  primitive: Primitive,
-  fingerprint: Fingerprint,
-  { attributes }: Element,
-): Change {
-  const { values, digest } = fingerprint;
+function compare(definitions: Definitions, call: Call, { attributes }: Element): Change {
   const { "op-digest": whole, "op-restart-digest": restart, "op-secure-digest": secure } = attributes;
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
 
@@ -79,11 +57,12 @@ function compare(
   const isRedacted = whole === REDACTED;
   if (isRedacted && secure === undefined) return "none";
 
-  const isRestartSame = restart === undefined || restart === restartDigest(definitions, fingerprint, restartNames);
-  if (isRestartSame && whole === digest) return "none";
+  const isRestartSame = restart === undefined || restart === callDigest(definitions, call, restartNames);
+  if (isRestartSame && whole === callDigest(definitions, call, undefined)) return "none";
 
   if ((isRedacted || definitions.options.secretsRemoved === true) && secure !== undefined) {
-    if (secure === secureDigest(definitions, primitive, values, secretNames)) return "none";
+    const values = digestedValues(call);
+    if (secure === secureDigest(definitions, call.primitive, values, secretNames)) return "none";
     if (secure === digestOf(definitions, values, (name) => !isListed(secretNames ?? "", name))) return "none";
   }
   if (!isRestartSame) return "restart";
@@ -91,23 +70,29 @@ function compare(
   return restart === undefined ? "restart" : "reload";
 }
 
-function restartDigest(definitions: Definitions, fingerprint: Fingerprint, names: string | undefined): string {
-  const { values, digest, restartDigests } = fingerprint;
-  if (names === undefined) return digest;
+function digestedValues({ parameters, timeoutMs }: Call): Values {
+  const values = filterForDigest(parameters);
+  return timeoutMs === undefined ? values : values.set(TIMEOUT, `${timeoutMs}`);
+}
 
-  const known = restartDigests.get(names) ?? digestOf(definitions, values, (name) => isListed(names, name));
-  restartDigests.set(names, known);
-  return known;
+/** `names` lists the parameters that count, if not all do. */
+function callDigest(definitions: Definitions, call: Call, names: string | undefined): string {
+  const { primitive, parameters, timeoutMs } = call;
+  const known = parameters === primitive.parameters ? primitive.digests : [];
+  for (const digest of known) if (digest.timeoutMs === timeoutMs && digest.names === names) return digest.value;
+
+  const counts = names === undefined ? undefined : (name: string) => isListed(names, name);
+  const value = digestOf(definitions, digestedValues(call), counts);
+  known.push({ timeoutMs, names, value });
+  return value;
 }
 
 function isListed(list: string, name: string): boolean {
-  return list.split(" ").includes(name);
+  return list.includes(name) && list.split(" ").includes(name);
 }
 
 function digestOf({ options }: Definitions, values: Values, counts?: (name: string) => boolean): string {
-  return options.md5Hex(
-    digestText(counts === undefined ? values : new Map([...values].filter(([name]) => counts(name)))),
-  );
+  return options.md5Hex(digestText(values, counts));
 }
 
 /** Without secrets, the timeout, and the parameters that the fencer keeps from a device's agent. */
@@ -121,11 +106,9 @@ function secureDigest(
   return digestOf(definitions, values, (name) => !isListed(secrets, name) && !isForFencer(name) && name !== TIMEOUT);
 }
 
-function nodeNames({ configuration, resources }: Definitions): string[] {
-  const members = childrenNamed(childNamed(configuration, "nodes"), "node").map(
-    ({ attributes }) => attributes["uname"],
-  );
-  const remotes = resources.flatMap(primitivesWithin).map(({ connectsTo }) => connectsTo);
+function nodeNames({ cib, primitives }: Definitions): string[] {
+  const members = configuredNodes(cib).map(({ attributes }) => attributes["uname"]);
+  const remotes = primitives.map(({ connectsTo }) => connectsTo);
   return [...members, ...remotes].filter((name) => name !== undefined);
 }
 

@@ -1,6 +1,7 @@
 // The parameters of a bundle's containers. Their bytes must not change: a different digest restarts every container.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { flatMap } from "../../../kernel/objects.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 
 export const DEFAULT_CONTROL_PORT = "3121";
@@ -41,7 +42,7 @@ export function containerParameters(blueprint: Blueprint, host: Host): Record<st
     force_kill: "false",
     reuse: "false",
     run_opts: runOptions(blueprint, host, mounts),
-    mount_points: mounts.flatMap(({ source, isPrivate }) => (isPrivate ? [source] : [])).join(","),
+    mount_points: flatMap(mounts, ({ source, isPrivate }) => (isPrivate ? [source] : [])).join(","),
     run_cmd: engine.attributes["run-command"] ?? (hasContent ? "/usr/sbin/pacemaker-remoted" : undefined),
     monitor_cmd: "/bin/true",
   };
@@ -68,7 +69,8 @@ function runOptions(blueprint: Blueprint, host: Host, mounts: readonly Mount[]):
 }
 
 function mountsOf({ bundle, hasContent }: Blueprint, host: Host): Mount[] {
-  const mounts = childrenNamed(childNamed(bundle, "storage"), "storage-mapping").flatMap(({ attributes }): Mount[] => {
+  const mappings = childrenNamed(childNamed(bundle, "storage"), "storage-mapping");
+  const mounts = flatMap(mappings, ({ attributes }): Mount[] => {
     const { "source-dir": shared, "source-dir-root": root, "target-dir": target, options } = attributes;
     const source = shared ?? (root === undefined ? undefined : `${root}/${host.name}`);
     return source === undefined || target === undefined

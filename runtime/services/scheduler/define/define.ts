@@ -2,22 +2,18 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
-import { cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
+import { flatMap } from "../../../kernel/objects.ts";
+import { type Configuration, configurationAt, hasDateRules, variableParts } from "../../../model/cib/configuration.ts";
 import { readProperties } from "../../../model/cib/properties.ts";
-import {
-  type ConfiguredResource,
-  isResource,
-  primitivesOf,
-  readResource,
-  withTemplate,
-} from "../../../model/cib/resources.ts";
+import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
 import { leadingInteger } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
 import type { Problem, ScheduleOptions } from "../result.ts";
 import { bundleOf } from "./bundle.ts";
-import type { Agent, Clone, Definition, Definitions, Environment, Group, Primitive } from "./definitions.ts";
+import type { Clone, Definition, Definitions, Environment, Group, Primitive, Replica, Shared } from "./definitions.ts";
 import { guestConnectionOf } from "./guests.ts";
-import { type Position, primitiveOf, sketchedPrimitive } from "./primitive.ts";
+import { dependsOnTime } from "./operations.ts";
+import { type Position, primitiveOf } from "./primitive.ts";
 import { addressProblems, errorIn, foreignSetProblems, primitiveProblems, unknownKind } from "./problems.ts";
 import { clonePoolOf, settingsOf } from "./settings.ts";
 
@@ -26,7 +22,7 @@ const PARAMETERIZED = new Set(["ocf", "stonith"]);
 
 interface Reading {
   readonly environment: Environment;
-  readonly templates: ReadonlyMap<string | undefined, Element>;
+  readonly templateIds: readonly (string | undefined)[];
   readonly problems: Problem[];
 }
 
@@ -39,18 +35,11 @@ export function executionDate(cib: Element): number | undefined {
 /** What the configuration alone decides. */
 type Configured = Pick<
   Definitions,
-  "properties" | "usesUnfencing" | "changesAtEpochSeconds" | "resources" | "problems"
+  "properties" | "usesUnfencing" | "shared" | "changesAtEpochSeconds" | "resources" | "primitives" | "problems"
 >;
 
-/** A coordinator plans the same configuration again and again. Unless that mentions the time, it is read once. */
-const memoOf = cachedPerConfiguration(({ element }): { configured?: Configured } | undefined =>
-  mentionsTime(element) ? undefined : {},
-);
-
-function mentionsTime({ name, attributes, children }: Element): boolean {
-  if (name === "nvpair") return attributes["name"] === "interval-origin";
-  return name === "date_expression" || "interval-origin" in attributes || children.some(mentionsTime);
-}
+/** A coordinator plans the same configuration again and again. Unless that depends on the time, it is read once. */
+const timeless = new WeakMap<Configuration, Configured>();
 
 export function define(cib: Element, options: ScheduleOptions): Definitions {
   const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = options;
@@ -59,48 +48,59 @@ export function define(cib: Element, options: ScheduleOptions): Definitions {
   const ruleInput = { nowEpochSeconds, zoneMinutes, resolve: current.input.resolve };
   const setting = { options, nowEpochSeconds, configuration, ruleInput };
 
-  const memo = memoOf(current) ?? {};
-  memo.configured ??= readConfiguration(setting);
+  let configured = timeless.get(current);
+  if (configured === undefined) {
+    configured = readConfiguration(setting);
+    const isTimed = hasDateRules(cib) || configured.primitives.some(({ operations }) => operations.some(dependsOnTime));
+    if (!isTimed) timeless.set(current, configured);
+  }
 
   const sections = cib.children.map((child) => (child.name === "configuration" ? configuration : child));
-  return { cib: withChildren(cib, sections), ...setting, ...memo.configured };
+  return { cib: withChildren(cib, sections), ...setting, ...configured };
 }
 
 function readConfiguration(setting: Omit<Environment, keyof Configured>): Configured {
-  const { configuration, ruleInput } = setting;
+  const { options, configuration } = setting;
+  const { nowEpochSeconds, zoneMinutes, resolve } = setting.ruleInput;
   let changesAtEpochSeconds: number | undefined;
   const changesAt = (epochSeconds: number): void => {
     changesAtEpochSeconds = earliest(changesAtEpochSeconds, epochSeconds);
   };
-  const watched = { element: configuration, input: { changesAt, ...ruleInput } };
+  const watched = { element: configuration, input: { nowEpochSeconds, zoneMinutes, resolve, changesAt } };
 
   const section = childNamed(configuration, "resources");
   const written = section?.children.filter(isResource) ?? [];
   const configured = written.map((resource) => readResource(watched, resource));
   const properties = readProperties(configuration, watched.input);
-  const usesUnfencing = properties.fencingEnabled && configured.flatMap(primitivesOf).some(mentionsUnfencing);
+  const usesUnfencing = properties.fencingEnabled && flatMap(configured, primitivesOf).some(mentionsUnfencing);
 
+  const isUniform = childNamed(configuration, "op_defaults")?.children.every((set) => variableParts(set).length === 0);
+  const shared: Shared = { operations: isUniform === false ? undefined : new Map(), digests: [] };
+  const problems: Problem[] = [];
   const reading: Reading = {
-    environment: { properties, usesUnfencing, ...setting, ruleInput: watched.input },
-    templates: new Map(childrenNamed(section, "template").map((template) => [template.attributes["id"], template])),
-    problems: [],
+    environment: {
+      options,
+      nowEpochSeconds,
+      properties,
+      configuration,
+      ruleInput: watched.input,
+      usesUnfencing,
+      shared,
+    },
+    templateIds: childrenNamed(section, "template").map(({ attributes }) => attributes["id"]),
+    problems,
   };
   for (const child of section?.children ?? []) {
-    if (isResource(child)) checkReferences(reading, child);
-    else if (child.name !== "template") reading.problems.push(unknownKind(child));
+    if (!isResource(child) && child.name !== "template") problems.push(unknownKind(child));
   }
-  const resources = withGuests(
-    reading,
-    configured.flatMap((resource) => definitionOf(reading, resource) ?? []),
-  );
-  checkPrimitives(reading, resources.flatMap(primitivesWithin));
+  problems.push(...flatMap(configured, foreignSetProblems));
 
-  return { properties, usesUnfencing, changesAtEpochSeconds, resources, problems: reading.problems };
-}
+  const defined = configured.map((resource) => definitionOf(reading, resource)).filter((one) => one !== undefined);
+  const resources = withGuests(reading, defined);
+  const primitives = flatMap(resources, primitivesWithin);
+  problems.push(...primitiveProblems(primitives));
 
-/** The definition of a resource that has history but no configuration. */
-export function orphanDefinition(definitions: Definitions, id: string, agent: Agent, hostedBy?: string): Primitive {
-  return sketchedPrimitive(definitions, { id, agent }, { hostedBy });
+  return { properties, usesUnfencing, shared, changesAtEpochSeconds, resources, primitives, problems };
 }
 
 /** The primitives of a definition, implicit ones included. */
@@ -112,15 +112,13 @@ export function primitivesWithin(definition: Definition): readonly Primitive[] {
       return definition.members;
     case "clone":
       return primitivesWithin(definition.content);
-    case "bundle": {
-      const implied = definition.replicas.flatMap(({ address, container, connection }) => [
-        address,
-        container,
-        connection,
-      ]);
-      return [...implied, definition.content].filter((primitive) => primitive !== undefined);
-    }
+    case "bundle":
+      return flatMap(definition.replicas, partsOf).concat(definition.content ?? []);
   }
+}
+
+export function partsOf({ address, container, connection }: Replica): Primitive[] {
+  return [address, container, connection].filter((part) => part !== undefined);
 }
 
 function mentionsUnfencing({ meta }: ConfiguredResource): boolean {
@@ -161,7 +159,7 @@ function memberOf(reading: Reading, resource: ConfiguredResource, position: Posi
   const { id, config } = resource;
   const { template } = config.attributes;
   if (config.name !== "primitive") return ignore(reading, unknownKind(config));
-  if (template !== undefined && !reading.templates.has(template)) {
+  if (template !== undefined && !reading.templateIds.includes(template)) {
     const text = `Resource "${id}" is ignored, because its template "${template}" does not exist. Create the template or remove the reference.`;
     return ignore(reading, errorIn(id, "template-unknown", text));
   }
@@ -170,7 +168,9 @@ function memberOf(reading: Reading, resource: ConfiguredResource, position: Posi
 
 function groupOf(reading: Reading, resource: ConfiguredResource, position: Position): Group | undefined {
   const { id, config, meta } = resource;
-  const members = resource.children.flatMap((member) => memberOf(reading, member, position) ?? []);
+  const members = resource.children
+    .map((member) => memberOf(reading, member, position))
+    .filter((one) => one !== undefined);
   if (members.length === 0) {
     return ignore(reading, errorIn(id, "group-empty", `Group "${id}" has no members, so it is ignored.`));
   }
@@ -199,10 +199,8 @@ function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefi
 
 /** Appends the connections of guest nodes. A cloned machine cannot be one, because its copies would share a name. */
 function withGuests({ environment }: Reading, resources: readonly Definition[]): readonly Definition[] {
-  const machines = resources
-    .filter(({ kind }) => kind === "primitive" || kind === "group")
-    .flatMap(primitivesWithin)
-    .filter(({ meta }) => meta.has("remote-node"));
+  const uncloned = resources.filter(({ kind }) => kind === "primitive" || kind === "group");
+  const machines = flatMap(uncloned, primitivesWithin).filter(({ meta }) => meta.has("remote-node"));
   if (machines.length === 0) return resources;
 
   const taken = new Set(resources.flatMap((resource) => [resource, ...primitivesWithin(resource)]).map(({ id }) => id));
@@ -213,16 +211,4 @@ function withGuests({ environment }: Reading, resources: readonly Definition[]):
     return [connection];
   });
   return [...resources, ...connections];
-}
-
-function checkReferences(reading: Reading, written: Element): void {
-  const reference = written.attributes["template"];
-  const template = reference === undefined ? undefined : reading.templates.get(reference);
-  reading.problems.push(...foreignSetProblems(template === undefined ? written : withTemplate(written, template)));
-  for (const child of written.children) if (isResource(child)) checkReferences(reading, child);
-}
-
-function checkPrimitives({ problems }: Reading, primitives: readonly Primitive[]): void {
-  const ids = new Set(primitives.map(({ id }) => id));
-  for (const primitive of primitives) problems.push(...primitiveProblems(primitive, ids));
 }

@@ -53,6 +53,14 @@ export interface Operation {
   readonly element?: Element | undefined;
 }
 
+export interface Digest {
+  /** Covered only for a recurring operation. */
+  readonly timeoutMs: number | undefined;
+  /** The list of the parameters that it covers; absent for all. */
+  readonly names: string | undefined;
+  readonly value: string;
+}
+
 interface Common {
   readonly id: string;
   /** For an implicit resource, a synthesized element. */
@@ -71,6 +79,8 @@ export interface Primitive extends Common {
   /** Its parameters where no rule about a node holds. Use `parametersOf`. */
   readonly parameters: Values;
   readonly hasParameterRules: boolean;
+  /** The digests of `parameters`, filled on demand. Most entries of its history, on all nodes, share one. */
+  readonly digests: Digest[];
   /** The configured operations, disabled ones included, without a node's rules. */
   readonly operations: readonly Operation[];
   readonly utilization: ReadonlyMap<string, number>;
@@ -148,6 +158,15 @@ export interface Environment {
   readonly ruleInput: RuleInput;
   /** Fencing is enabled, and some resource provides or requires unfencing. */
   readonly usesUnfencing: boolean;
+  readonly shared: Shared;
+}
+
+/** What the resources of one configuration have in common, filled on demand. */
+export interface Shared {
+  /** The operations that are not configured, by name and borrowed timeout. Absent if their defaults may differ by agent. */
+  readonly operations: Map<string, Operation> | undefined;
+  /** The `digests` of the primitives without parameters. */
+  readonly digests: Digest[];
 }
 
 export interface Definitions extends Environment {
@@ -157,6 +176,8 @@ export interface Definitions extends Environment {
   readonly changesAtEpochSeconds?: number | undefined;
   /** The top-level resources in configuration order, with the implicit connections of guest nodes. */
   readonly resources: readonly Definition[];
+  /** The primitives within them. */
+  readonly primitives: readonly Primitive[];
   readonly problems: readonly Problem[];
 }
 

@@ -17,9 +17,6 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const MIGRATIONS = new Set(["migrate_to", "migrate_from"]);
 const POLICIES = ["ignore", "block", "stop", "demote", "restart", "fence", "standby", "restart-container"] as const;
 
-/** Each primitive's operations that are not configured, by interval and name. */
-const defaulted = new WeakMap<Primitive, Map<string, Operation>>();
-
 /** The configured operation, or one made of the defaults. */
 export function operationOf(
   environment: Environment,
@@ -32,17 +29,23 @@ export function operationOf(
     findOperation(primitive.operations, name, intervalMs) ??
     (MIGRATIONS.has(name) ? findOperation(primitive.operations, "migrate", intervalMs) : undefined);
   // Only a fence device's parameters, which may differ by node, affect an operation.
-  if (node !== undefined && primitive.isFenceDevice && primitive.hasParameterRules) {
-    return withDefaults(environment, primitive, { name, intervalMs, element: configured?.element }, node);
-  }
-  if (configured?.name === name && !borrows(configured)) return configured;
+  const variesByNode = node !== undefined && primitive.isFenceDevice && primitive.hasParameterRules;
+  if (configured?.name === name && !borrows(configured) && !variesByNode) return configured;
 
-  const known = defaulted.get(primitive) ?? new Map<string, Operation>();
-  const key = intervalMs === 0 ? name : `${intervalMs} ${name}`;
-  const operation =
-    known.get(key) ?? withDefaults(environment, primitive, { name, intervalMs, element: configured?.element });
-  defaulted.set(primitive, known.set(key, operation));
+  const slot = { name, intervalMs, element: configured?.element };
+  const isPlain = !primitive.isFenceDevice && primitive.hostedBy === undefined;
+  const isCommon = isPlain && configured === undefined && intervalMs === 0 && name !== "demote";
+  const shared = isCommon ? environment.shared.operations : undefined;
+  const borrowed = borrowedTimeout(primitive, slot);
+  const key = borrowed === undefined ? name : `${name} ${borrowed}`;
+
+  const operation = shared?.get(key) ?? withDefaults(environment, primitive, slot, node);
+  shared?.set(key, operation);
   return operation;
+}
+
+export function dependsOnTime({ meta }: Operation): boolean {
+  return meta.has("interval-origin");
 }
 
 /** The <op> elements of a primitive whose `operations` are still empty. */
@@ -128,21 +131,29 @@ function writtenMeta(environment: Environment, primitive: Primitive, slot: Slot)
     const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = environment.ruleInput;
     const { class: resourceClass, provider, type } = primitive.agent;
     const input = { nowEpochSeconds, zoneMinutes, resolve, changesAt, resourceClass, provider, type, operation: slot };
-    for (const [name, value] of valuesOf(owner, "meta_attributes", input)) if (!meta.has(name)) meta.set(name, value);
+    valuesOf(owner, "meta_attributes", input).forEach((value, name) => {
+      if (!meta.has(name)) meta.set(name, value);
+    });
   };
 
   addSets(slot.element);
-  const borrowed = isProbe(slot) ? mostFrequentMonitor(primitive)?.element?.attributes["timeout"] : undefined;
+  const borrowed = borrowedTimeout(primitive, slot);
   if (borrowed !== undefined && !meta.has("timeout")) meta.set("timeout", borrowed);
   addSets(childNamed(environment.configuration, "op_defaults"));
   return meta;
 }
 
-function mostFrequentMonitor({ operations }: Primitive): Operation | undefined {
-  const monitors = operations.filter(
-    ({ name, intervalMs, enabled }) => name === "monitor" && intervalMs > 0 && enabled,
-  );
-  return monitors.sort((first, second) => first.intervalMs - second.intervalMs)[0];
+/** A probe has the timeout of the most frequent monitor. */
+function borrowedTimeout({ operations }: Primitive, slot: Slot): string | undefined {
+  if (!isProbe(slot)) return undefined;
+
+  let lender: Operation | undefined;
+  for (const operation of operations) {
+    const { name, intervalMs, enabled } = operation;
+    if (name !== "monitor" || intervalMs === 0 || !enabled) continue;
+    if (lender === undefined || intervalMs < lender.intervalMs) lender = operation;
+  }
+  return lender?.element?.attributes["timeout"];
 }
 
 /** Starting or probing a fence device runs its monitor action. */

@@ -1,6 +1,7 @@
 // The definition of one primitive: configured, implied or removed.
 
-import { type Element, element } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
+import { NONE } from "../../../kernel/objects.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
 import {
   type ConfiguredResource,
@@ -16,6 +17,7 @@ import { readOperations } from "./operations.ts";
 import { settingsOf, type Traits } from "./settings.ts";
 
 export const CONNECTION_AGENT: Agent = { class: "ocf", provider: "pacemaker", type: "remote" };
+const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>();
 
 /** What a primitive's place in the configuration adds to its own element. */
 export type Position = Pick<Traits, "cloned" | "promotable"> & Pick<Primitive, "implicit" | "hostedBy">;
@@ -39,8 +41,7 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
   const { cloned, promotable } = position;
   const settings = settingsOf(environment, meta, { cloned, promotable, isFenceDevice, isRemote });
 
-  const operations: Operation[] = [];
-  const primitive: Primitive = {
+  const primitive: Primitive & { operations: readonly Operation[] } = {
     kind: "primitive",
     id,
     element: config,
@@ -48,9 +49,10 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
     settings: reconnectMs > 0 ? { ...settings, failureTimeoutMs: reconnectMs } : settings,
     agent: { class: resourceClass, provider, type },
     ancestors,
-    parameters,
+    parameters: parameters.size === 0 ? NO_VALUES : parameters,
     hasParameterRules: hasParameterRules(resource, environment.ruleInput.resolve),
-    operations,
+    digests: parameters.size === 0 ? environment.shared.digests : [],
+    operations: NONE,
     utilization: utilizationOf(environment, [config, ...ancestors]),
     isFenceDevice,
     unfences: isFenceDevice && sameText(meta.get("provides"), "unfencing"),
@@ -59,7 +61,7 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
     hostedBy,
     implicit: position.implicit,
   };
-  operations.push(...readOperations(environment, primitive));
+  primitive.operations = readOperations(environment, primitive);
   return primitive;
 }
 
@@ -67,7 +69,9 @@ function ancestorsOf({ parent }: ConfiguredResource): Element[] {
   return parent === undefined ? [] : [parent.config, ...ancestorsOf(parent)];
 }
 
-function utilizationOf({ ruleInput }: Environment, owners: readonly Element[]): Map<string, number> {
+function utilizationOf({ ruleInput }: Environment, owners: readonly Element[]): Primitive["utilization"] {
+  if (owners.every((owner) => childNamed(owner, "utilization") === undefined)) return NO_VALUES;
+
   const written = new Map<string, string>();
   for (const owner of owners) readSets(owner, "utilization", written, ruleInput);
 
@@ -107,8 +111,7 @@ export function sketchedPrimitive(
 
 function attributeSet(kind: string, owner: string, pairs: Pairs): Element {
   const id = `${owner}-${kind}`;
-  const children = Object.entries(pairs).flatMap(([name, value]) =>
-    value === undefined ? [] : [element("nvpair", { id: `${id}-${name}`, name, value })],
-  );
+  const names = Object.keys(pairs).filter((name) => pairs[name] !== undefined);
+  const children = names.map((name) => element("nvpair", { id: `${id}-${name}`, name, value: pairs[name] }));
   return element(kind, { id }, children);
 }

@@ -1,8 +1,8 @@
 // Faults in the configuration of resources.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { variableParts } from "../../../model/cib/configuration.ts";
-import { withoutForeignSets } from "../../../model/cib/resources.ts";
+import { flatMap } from "../../../kernel/objects.ts";
+import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import type { Problem } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
@@ -11,12 +11,24 @@ export function errorIn(element: string, code: string, text: string): Problem {
   return { severity: "error", code, element, text };
 }
 
+export function warningIn(element: string, code: string, text: string): Problem {
+  return { severity: "warning", code, element, text };
+}
+
 export function unknownKind({ name, attributes: { id = name } }: Element): Problem {
   return errorIn(id, "resource-kind-unknown", `"${id}" is a <${name}>, which is not a resource type; it is ignored.`);
 }
 
-/** `ids`: those of all primitives. */
-export function primitiveProblems({ id, meta, hostedBy, operations }: Primitive, ids: ReadonlySet<string>): Problem[] {
+export function primitiveProblems(primitives: readonly Primitive[]): Problem[] {
+  let ids: ReadonlySet<string> | undefined;
+  const exists = (wanted: string): boolean => {
+    ids ??= new Set(primitives.map(({ id }) => id));
+    return ids.has(wanted);
+  };
+  return flatMap(primitives, (primitive) => problemsIn(primitive, exists));
+}
+
+function problemsIn({ id, meta, hostedBy, operations }: Primitive, exists: (id: string) => boolean): Problem[] {
   const problems: Problem[] = [];
 
   const role = meta.get("target-role");
@@ -25,7 +37,7 @@ export function primitiveProblems({ id, meta, hostedBy, operations }: Primitive,
     problems.push(errorIn(id, "target-role-invalid", text));
   }
 
-  if (hostedBy !== undefined && !ids.has(hostedBy)) {
+  if (hostedBy !== undefined && !exists(hostedBy)) {
     const text = `Resource "${id}" names the container "${hostedBy}", which does not exist.`;
     problems.push(errorIn(id, "container-unknown", text));
   }
@@ -43,18 +55,13 @@ export function addressProblems({ id, replicas }: Bundle): Problem[] {
   if (replicas[0]?.ip === undefined || replicas.every(({ ip }) => ip !== undefined)) return [];
 
   const text = `Bundle "${id}" has more replicas than its ip-range-start gives addresses, so its containers get invalid host entries. Begin the range at a lower IPv4 address.`;
-  return [{ severity: "warning", code: "bundle-range-short", element: id, text }];
+  return [warningIn(id, "bundle-range-short", text)];
 }
 
-/** `merged`: a resource's element, with its template. */
-export function foreignSetProblems(merged: Element): Problem[] {
-  if (variableParts(merged).length === 0) return [];
-
-  const { id = "" } = merged.attributes;
-  const problems: Problem[] = [];
-  withoutForeignSets(merged, (reference) => {
+export function foreignSetProblems({ id, foreignReferences, children }: ConfiguredResource): Problem[] {
+  const problems = foreignReferences.map((reference) => {
     const text = `"${id}" borrows "${reference}" by id-ref, which is not in "${id}" itself; Pacemaker 3 ignores such a set, and so it is ignored here. Write the set out in "${id}".`;
-    problems.push({ severity: "warning", code: "reference-elsewhere", element: id, text });
+    return warningIn(id, "reference-elsewhere", text);
   });
-  return problems;
+  return children.length === 0 ? problems : [...problems, ...flatMap(children, foreignSetProblems)];
 }

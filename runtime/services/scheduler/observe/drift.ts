@@ -5,6 +5,7 @@ import { type Entry, isFailureCopy, isProbe, isTelling, STATUS } from "../../../
 import { plainResult, RESULT } from "../../../model/history/verdict.ts";
 import { changeOf } from "../define/changes.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { findOperation } from "../define/operations.ts";
 import type { Fact, Monitor } from "./state.ts";
 import type { History } from "./survey.ts";
 
@@ -41,7 +42,7 @@ export function driftOf(
   if (entries.every(isEmptyProbe)) return NO_DRIFT;
 
   const changeIn = (entry: Entry) => changeOf(definitions, primitive, node, entry.element);
-  const monitors = new Map<string, Monitor>();
+  const monitors: Monitor[] = [];
   let changed: Fact["changed"];
   let outdatesCount = false;
 
@@ -50,16 +51,22 @@ export function driftOf(
   // A change of role ends them too.
   const lastRoleChange = current.findLastIndex(({ operation }) => operation === "promote" || operation === "demote");
 
-  for (const [position, entry] of current.entries()) {
+  for (const entry of current) {
     const { operation: name, intervalMs, element } = entry;
     if (intervalMs > 0) {
-      if (position < lastRoleChange) continue;
+      if (lastRoleChange >= 0 && current.indexOf(entry) < lastRoleChange) continue;
       const differs = changeIn(entry) !== "none";
       const hasLapsed =
         entry.status === STATUS.pending ||
         lapsed.some((failure) => failure.operation === name && failure.intervalMs === intervalMs);
-      monitors.set(`${name} ${intervalMs}`, { name, intervalMs, entry: element, changed: differs || hasLapsed });
-      outdatesCount ||= differs || !isEnabled(primitive, entry);
+      const earlier = monitors.findIndex((monitor) => monitor.name === name && monitor.intervalMs === intervalMs);
+      monitors[earlier < 0 ? monitors.length : earlier] = {
+        name,
+        intervalMs,
+        entry: element,
+        changed: differs || hasLapsed,
+      };
+      outdatesCount ||= differs || findOperation(primitive.operations, name, intervalMs)?.enabled !== true;
     } else if (CONFIGURING.has(name) && !foundNothing(entry)) {
       const change = changeIn(entry);
       if (change !== "none" && changed !== "restart") changed = change === "reload" ? "reload" : "restart";
@@ -70,13 +77,7 @@ export function driftOf(
   const failure = entries.find(isFailureCopy);
   const change = failure?.operation === "start" || failure?.operation === "monitor" ? changeIn(failure) : "none";
   const outdatesFailure = change === "reload" || change === "restart";
-  return { changed, monitors: [...monitors.values()], outdatesCount, outdatesFailure };
-}
-
-function isEnabled({ operations }: Primitive, entry: Entry): boolean {
-  return operations.some(
-    ({ name, intervalMs, enabled }) => enabled && name === entry.operation && intervalMs === entry.intervalMs,
-  );
+  return { changed, monitors, outdatesCount, outdatesFailure };
 }
 
 /** Most histories are no more than this. */

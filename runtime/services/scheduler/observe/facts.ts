@@ -22,18 +22,19 @@ export interface Reading {
   readonly replay: Readonly<Replay>;
 }
 
-/** `remote` is the node that the primitive connects to, if any. */
+/** `nodes` are by name. */
 export function readFact(
   survey: Survey,
   home: Home,
   history: History,
   failures: FailCount,
-  remote: Node | undefined,
+  nodes: ReadonlyMap<string, Node>,
 ): Reading {
   const { definitions } = survey;
   const { primitive, service } = home;
   const { node, entries } = history;
 
+  const remote = primitive.connectsTo === undefined ? undefined : nodes.get(primitive.connectsTo);
   const expiry = expiryOf(survey, primitive, entries, failures, remote);
   const state = replay(entries, {
     promotable: service.pool?.promotable === true && primitive.implicit === undefined,
@@ -43,8 +44,8 @@ export function readFact(
   });
   const { role, pending } = state;
   // The fence of a lost node recovers from all that has failed there.
-  const isLost = survey.distrusted.has(node) || node.presence === "offline";
-  const failed = isLost ? undefined : state.failed;
+  const isMoot = state.failed !== undefined && (survey.distrusted.has(node) || node.presence === "offline");
+  const failed = isMoot ? undefined : state.failed;
   const active = isActive(state);
 
   const isComparable = node.presence === "online" && !service.orphan;
@@ -75,8 +76,10 @@ export function readFact(
     lastFailureEpochSeconds: failures.lastEpochSeconds || undefined,
     retried: service.pool === undefined ? isComparable && drift.outdatesFailure : primitive.implicit === "connection",
     forgiven: forgivenessOf(service.orphan, node, expiry, drift),
+    lockedAtEpochSeconds: undefined,
+    lockEnded: undefined,
   };
-  return { home, history, fact, replay: isLost ? { ...state, failed } : state };
+  return { home, history, fact, replay: isMoot ? { ...state, failed } : state };
 }
 
 function isUnusable(entry: Entry): boolean {

@@ -14,23 +14,21 @@ export interface FailCount {
 
 export const NO_FAILURES: FailCount = { count: 0, lastEpochSeconds: 0 };
 
-const ATTRIBUTE = /^(fail-count|last-failure)-([^#]+)#.+_\d+$/;
+const ATTRIBUTE = /^(?:fail-count|last-failure)-([^#]+)#.+_\d+$/;
 
 /** The totals over all operations, by history id. Numbered ids are also summed up under the plain one, for anonymous clones. */
 export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCount> {
   const totals = new Map<string, FailCount>();
-  for (const [name, value] of attributes) {
-    const [, kind, id] = ATTRIBUTE.exec(name) ?? [];
+  for (const name of attributes.keys()) {
+    const id = ATTRIBUTE.exec(name)?.[1];
     if (id === undefined) continue;
 
+    const value = attributes.get(name) ?? "";
     for (const key of new Set([id, baseId(id)])) {
-      const total = totals.get(key) ?? NO_FAILURES;
-      totals.set(
-        key,
-        kind === "fail-count"
-          ? { ...total, count: addScores(total.count, parseScore(value) ?? 0) }
-          : { ...total, lastEpochSeconds: Math.max(total.lastEpochSeconds, Number(value) || 0) },
-      );
+      let { count, lastEpochSeconds } = totals.get(key) ?? NO_FAILURES;
+      if (name.startsWith("fail-count")) count = addScores(count, parseScore(value) ?? 0);
+      else lastEpochSeconds = Math.max(lastEpochSeconds, Number(value) || 0);
+      totals.set(key, { count, lastEpochSeconds });
     }
   }
   return totals;

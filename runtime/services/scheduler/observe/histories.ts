@@ -4,12 +4,12 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { type Entry, entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
-
 import { type Binder, bind, isAnonymous } from "./binding.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
+import { factOn } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
 import {
   distrust,
@@ -57,7 +57,10 @@ export function readBareFailCounts(reader: Reader): void {
       if (home === undefined || home.service.orphan || failures.count === 0) continue;
       const isCounted = isAnonymous(home) ? id === home.primitive.id : reader.inventory.instances.has(id);
       if (!isCounted || hasFactOn(reader, home, id, node)) continue;
-      attach(reader, readFact(reader.survey, home, { id, node, element: undefined, entries: [] }, failures, undefined));
+      attach(
+        reader,
+        readFact(reader.survey, home, { id, node, element: undefined, entries: [] }, failures, reader.nodes),
+      );
     }
   }
 }
@@ -106,15 +109,7 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
 
     const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));
     const failures = failCounts.get(isAnonymous(home) ? home.primitive.id : id) ?? NO_FAILURES;
-    const { connectsTo } = home.primitive;
-    const reading = readFact(
-      survey,
-      home,
-      { id, node, element, entries },
-      failures,
-      connectsTo === undefined ? undefined : reader.nodes.get(connectsTo),
-    );
-    readings.push(reading);
+    readings.push(readFact(survey, home, { id, node, element, entries }, failures, reader.nodes));
   }
   return readings;
 }
@@ -137,13 +132,18 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   addFact(instance, fact);
   for (const failure of fact.failures) survey.failures.push({ instance, node, failure });
 
-  judgeNode(reader, instance, reading);
+  const { failed } = reading.replay;
+  if (failed?.recovery === "standby") node.standby = "on-fail";
+  if (failed?.recovery === "fence") {
+    distrust(survey, node, { kind: "failed-operation", instance, failure: failureOf(failed.entry) });
+  }
   return instance;
 }
 
 /** An anonymous clone may have several histories on a node. The active one counts, and the exclusion of any. */
-function addFact({ facts }: InstanceDraft, fact: FactDraft): void {
-  const rival = facts.find(({ node }) => node === fact.node);
+function addFact(instance: InstanceDraft, fact: FactDraft): void {
+  const { facts } = instance;
+  const rival = factOn(instance, fact.node);
   if (rival === undefined) {
     facts.push(fact);
     return;
@@ -152,15 +152,6 @@ function addFact({ facts }: InstanceDraft, fact: FactDraft): void {
   const kept = isActive(fact) ? fact : rival;
   kept.excludes ??= rival.excludes ?? fact.excludes;
   facts[facts.indexOf(rival)] = kept;
-}
-
-/** What a fact implies for its node. */
-function judgeNode({ survey }: Reader, instance: InstanceDraft, { fact, replay: { failed } }: Reading): void {
-  const { node } = fact;
-  if (failed?.recovery === "standby") node.standby = "on-fail";
-  if (failed?.recovery === "fence") {
-    distrust(survey, node, { kind: "failed-operation", instance, failure: failureOf(failed.entry) });
-  }
 }
 
 /** A node that has left with an instance still active is fenced, unless the cluster would not recover that instance. */

@@ -36,7 +36,10 @@ function isReachable({ distrusted }: Survey, { node }: Fact): boolean {
 
 /** Those on reachable nodes come first. */
 function activeFacts(survey: Survey, { facts }: InstanceDraft): Fact[] {
-  return facts.filter(isActive).sort((a, b) => Number(isReachable(survey, b)) - Number(isReachable(survey, a)));
+  const active = facts.filter(isActive);
+  return active.length < 2
+    ? active
+    : active.sort((a, b) => Number(isReachable(survey, b)) - Number(isReachable(survey, a)));
 }
 
 function isMultiplyActive(survey: Survey, { active, migrations, primitive }: Instance): boolean {

@@ -1,11 +1,12 @@
 // The services, rows and instances that the configuration implies, and those that only the history knows.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { flatMap } from "../../../kernel/objects.ts";
+import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
-import { orphanDefinition, primitivesWithin } from "../define/define.ts";
-import type { Definition, Definitions, Primitive, Replica } from "../define/definitions.ts";
+import { partsOf, primitivesWithin } from "../define/define.ts";
+import type { Definition, Definitions, Primitive } from "../define/definitions.ts";
+import { sketchedPrimitive } from "../define/primitive.ts";
 import type { InstanceDraft, RowDraft, ServiceDraft } from "./survey.ts";
 
 /** Where a primitive is configured. */
@@ -23,14 +24,9 @@ export interface Inventory {
   readonly instances: Map<string, InstanceDraft>;
 }
 
-function partsOf({ address, container, connection }: Replica): Primitive[] {
-  return [address, container, connection].filter((part) => part !== undefined);
-}
-
 function guestsOf(definition: Definition): string[] {
-  return definition.kind === "bundle"
-    ? definition.replicas.flatMap(({ connection }) => connection?.connectsTo ?? [])
-    : [];
+  if (definition.kind !== "bundle") return [];
+  return definition.replicas.map(({ connection }) => connection?.connectsTo).filter((name) => name !== undefined);
 }
 
 /** The names of the bundles' guest nodes that have no <node> element. */
@@ -58,7 +54,7 @@ export function takeInventory(
 /** The definition of a resource that has a history, but is not configured. */
 export function orphanOf(definitions: Definitions, history: Element): Primitive {
   const { id = "", class: agentClass = "", provider, type = "", container } = history.attributes;
-  return orphanDefinition(definitions, id, { class: agentClass, provider, type }, container);
+  return sketchedPrimitive(definitions, { id, agent: { class: agentClass, provider, type } }, { hostedBy: container });
 }
 
 export function addOrphan(inventory: Inventory, primitive: Primitive): Home {
@@ -99,7 +95,7 @@ export function addRow(inventory: Inventory, service: ServiceDraft, number: numb
       service,
       row,
       facts: [],
-      active: [],
+      active: NONE,
       migrations: [],
       multiplyActive: false,
       frozen: undefined,
@@ -120,7 +116,7 @@ function membersOf(definition: Definition, number: number): readonly Primitive[]
 
 /** The configured primitive, or earlier orphan, that a history belongs to. Only copies bear a number, and unique ones must. */
 export function homeOf({ homes, orphans }: Inventory, historyId: string): Home | undefined {
-  const id = historyId.includes(":") ? baseId(historyId) : historyId;
+  const id = baseId(historyId);
   const home = homes.get(id);
   const pool = home?.primitive.implicit === undefined ? home?.service.pool : undefined;
   const fits = id === historyId ? pool?.unique !== true : pool !== undefined;

@@ -7,7 +7,7 @@ import { leadingInteger } from "../../../model/values/score.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import type { Node } from "./state.ts";
-import type { NodeDraft, Survey } from "./survey.ts";
+import type { NodeDraft } from "./survey.ts";
 
 interface Identity {
   readonly id: string;
@@ -19,9 +19,8 @@ interface Identity {
 const KIND_ATTRIBUTE = { member: "cluster", remote: "remote", guest: "container" } as const;
 
 /** In the order of the status section, then those without a node_state. All are offline as yet. */
-export function listNodes(survey: Survey, connections: readonly Primitive[]): NodeDraft[] {
-  const { definitions } = survey;
-  const identities = identify(survey, connections);
+export function listNodes(definitions: Definitions, connections: readonly Primitive[]): NodeDraft[] {
+  const identities = identify(definitions, connections);
   const byId = new Map([...identities.values()].map((identity) => [identity.id, identity]));
 
   const states = new Map<Identity, Element | undefined>();
@@ -32,7 +31,7 @@ export function listNodes(survey: Survey, connections: readonly Primitive[]): No
   }
   for (const identity of identities.values()) if (!states.has(identity)) states.set(identity, undefined);
 
-  return [...states].map(([identity, state]) => readNode(definitions, identity, state));
+  return [...states.keys()].map((identity) => readNode(definitions, identity, states.get(identity)));
 }
 
 /** Gives the nodes their final order and index. */
@@ -43,9 +42,9 @@ export function sortNodes(nodes: readonly NodeDraft[]): Node[] {
 }
 
 /** By name in lower case. */
-function identify(survey: Survey, connections: readonly Primitive[]): Map<string, Identity> {
+function identify({ cib }: Definitions, connections: readonly Primitive[]): Map<string, Identity> {
   const identities = new Map<string, Identity>();
-  for (const element of configuredNodes(survey.definitions.cib)) {
+  for (const element of configuredNodes(cib)) {
     const { id, uname: name = id, type } = element.attributes;
     if (id === undefined || name === undefined || identities.has(name.toLowerCase())) continue;
     identities.set(name.toLowerCase(), { id, name, kind: type === "remote" ? "remote" : "member", element });
@@ -55,12 +54,8 @@ function identify(survey: Survey, connections: readonly Primitive[]): Map<string
     if (name === undefined) continue;
     const configured = identities.get(name.toLowerCase());
     if (configured?.kind === "member") continue;
-    identities.set(name.toLowerCase(), {
-      id: name,
-      name,
-      ...configured,
-      kind: hostedBy === undefined ? "remote" : "guest",
-    });
+    const kind = hostedBy === undefined ? "remote" : "guest";
+    identities.set(name.toLowerCase(), { id: name, name, ...configured, kind });
   }
   return identities;
 }
@@ -69,9 +64,13 @@ function readNode(definitions: Definitions, identity: Identity, state: Element |
   const { id, name, kind, element } = identity;
   const isCoordinator = kind === "member" && sameText(definitions.cib.attributes["dc-uuid"], id);
   const attributes = attributesOf(definitions, identity, state, isCoordinator);
-  const amounts = [element, childNamed(state, "transient_attributes")].flatMap((owner) => [
-    ...valuesOf(owner, "utilization", definitions.ruleInput),
-  ]);
+  const capacity = new Map<string, number>();
+  for (const owner of [element, childNamed(state, "transient_attributes")]) {
+    if (childNamed(owner, "utilization") === undefined) continue;
+    for (const [resource, amount] of valuesOf(owner, "utilization", definitions.ruleInput)) {
+      capacity.set(resource, leadingInteger(amount) ?? 0);
+    }
+  }
   const isRemote = kind !== "member";
   const isSet = (attribute: string): boolean => state !== undefined && isTrue(attributes.get(attribute));
 
@@ -89,7 +88,7 @@ function readNode(definitions: Definitions, identity: Identity, state: Element |
     fenced: isRemote && Number(state?.attributes["node_fenced"]) > 0,
     recordedMaintenance: isRemote && Number(state?.attributes["node_in_maintenance"]) > 0,
     attributes,
-    capacity: new Map(amounts.map(([resource, amount]) => [resource, leadingInteger(amount) ?? 0])),
+    capacity,
     state,
   };
 }
@@ -102,7 +101,7 @@ function attributesOf(
 ): Map<string, string> {
   const permanent = valuesOf(element, "instance_attributes", ruleInput);
   const transient = valuesOf(childNamed(state, "transient_attributes"), "instance_attributes", ruleInput);
-  const attributes = new Map([...permanent, ...transient]);
+  const attributes = permanent.size === 0 ? transient : new Map([...permanent, ...transient]);
 
   attributes.set("#uname", name).set("#id", id).set("#kind", KIND_ATTRIBUTE[kind]).set("#is_dc", `${isCoordinator}`);
   if (properties.clusterName !== undefined) attributes.set("#cluster-name", properties.clusterName);

@@ -1,8 +1,6 @@
 // The observe stage: the state of nodes and resources, from the definitions and the status section.
 
-import { flatMap } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import { primitivesWithin } from "../define/define.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { chargeHosts } from "./fail-counts.ts";
 import { type Reader, readBareFailCounts, readHistories } from "./histories.ts";
@@ -18,17 +16,16 @@ import { ticketsOf } from "./tickets.ts";
 
 /** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
-  const { cib, resources, properties } = definitions;
+  const { cib, resources, primitives, properties } = definitions;
   const survey: Survey = {
     definitions,
     distrusted: new Map(),
     failures: [],
     recheckAtEpochSeconds: undefined,
   };
-  const primitives = flatMap(resources, primitivesWithin);
-  const removedConnections = findRemovedConnections(definitions, primitives);
+  const removedConnections = findRemovedConnections(definitions);
 
-  const nodes = listNodes(survey, [...primitives, ...removedConnections]);
+  const nodes = listNodes(definitions, [...primitives, ...removedConnections]);
   const members = nodes.filter(({ kind }) => kind === "member");
   for (const node of members) observeMembership(survey, node);
 
@@ -58,25 +55,32 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
 
   const instances = completeInstances(survey, inventory.services, frozenByTicket);
   const hasFenceMethod = properties.haveWatchdog || primitives.some(({ isFenceDevice }) => isFenceDevice);
+  const problems = [...definitions.problems];
   const observation: Observation = {
+    definitions,
     quorate,
-    ...survey,
+    distrusted: survey.distrusted,
+    failures: survey.failures,
+    recheckAtEpochSeconds: survey.recheckAtEpochSeconds,
     canFence: properties.fencingEnabled && hasFenceMethod,
     nodes: sortNodes(nodes),
     services: inventory.services,
     instances,
     links,
     tickets: ticketsOf(cib),
-    problems: definitions.problems,
+    problems,
   };
-  return { ...observation, problems: [...definitions.problems, ...problemsOf(observation)] };
+  problems.push(...problemsOf(observation));
+  return observation;
 }
 
 /** Connections run on members, a guest's host may run on a remote node, and a bundle's container on either of these. */
 function tiersOf(nodes: readonly NodeDraft[], primitives: readonly Primitive[]): NodeDraft[][] {
-  const containers = new Set(primitives.flatMap(({ id, implicit }) => (implicit === "container" ? id : [])));
+  if (nodes.every(({ kind }) => kind === "member")) return [];
+
+  const containers = new Set(primitives.filter(({ implicit }) => implicit === "container").map(({ id }) => id));
   const replicas = new Set(
-    primitives.flatMap(({ hostedBy = "", connectsTo }) => (containers.has(hostedBy) ? connectsTo : [])),
+    primitives.filter(({ hostedBy = "" }) => containers.has(hostedBy)).map((one) => one.connectsTo),
   );
   const guests = nodes.filter(({ kind }) => kind === "guest");
   return [

@@ -1,11 +1,13 @@
 // The problems that the observed state has, whatever is planned.
 
+import { flatMap } from "../../../kernel/objects.ts";
+import { errorIn, warningIn } from "../define/problems.ts";
 import type { Problem } from "../result.ts";
 import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
 import type { Observation } from "./state.ts";
 
 export function problemsOf(observation: Observation): Problem[] {
-  return [missingDevice, multiplyActive, unfenceable, idleStandby, heldByLock].flatMap((find) => find(observation));
+  return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby, heldByLock], (find) => find(observation));
 }
 
 function missingDevice(observation: Observation): Problem[] {
@@ -22,7 +24,7 @@ function multiplyActive({ instances }: Observation): Problem[] {
     .map(({ id, active, primitive }) => {
       const nodes = active.map(({ node }) => node.name).join(", ");
       const text = `"${id}" is active on several nodes (${nodes}), which can damage its data. The cluster applies multiple-active=${primitive.settings.multipleActive}. Find out what else starts it.`;
-      return { severity: "error", code: "multiply-active", element: id, text };
+      return errorIn(id, "multiply-active", text);
     });
 }
 
@@ -36,7 +38,7 @@ function unfenceable(observation: Observation): Problem[] {
         ? "Only a partition with quorum may fence: bring back the missing nodes."
         : `${obstacle}. Make sure that the node is off, then run "systole fence confirm ${name}".`;
       const text = `Node "${name}" is unclean and cannot be fenced, so its resources are not recovered. ${remedy}`;
-      return { severity: "warning", code: "unclean-not-fenced", element: id, text };
+      return warningIn(id, "unclean-not-fenced", text);
     });
 }
 
@@ -45,7 +47,7 @@ function idleStandby({ nodes }: Observation): Problem[] {
     .filter((node) => node.standby === undefined && hasStandbyAttribute(node))
     .map(({ id, name }) => {
       const text = `Node "${name}" belongs to a bundle, so its standby attribute has no effect. Ban the bundle from the node of its container instead.`;
-      return { severity: "warning", code: "standby-ignored", element: id, text };
+      return warningIn(id, "standby-ignored", text);
     });
 }
 
@@ -58,6 +60,6 @@ function heldByLock({ definitions, instances }: Observation): Problem[] {
     .filter(({ kind, presence, maintenance }) => kind === "member" && presence === "offline" && !maintenance)
     .map(({ id, name }) => {
       const text = `Node "${name}" left without stopping its resources. With shutdown-lock=true and without fencing they are not recovered, whatever shutdown-lock-limit says. Enable fencing, or set shutdown-lock=false.`;
-      return { severity: "warning", code: "shutdown-lock-blocks-recovery", element: id, text };
+      return warningIn(id, "shutdown-lock-blocks-recovery", text);
     });
 }

@@ -5,8 +5,9 @@ import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Distrust, Fact, Instance, Node, Observation } from "./state.ts";
 
-export function factOn(instance: Instance, node: Node): Fact | undefined {
-  return instance.facts.find((fact) => fact.node === node);
+export function factOn<Kind extends Fact>(instance: { readonly facts: readonly Kind[] }, node: Node): Kind | undefined {
+  for (const fact of instance.facts) if (fact.node === node) return fact;
+  return undefined;
 }
 
 /** Its highest role on any node. */
@@ -18,12 +19,15 @@ export function roleOf({ active }: Instance): Role {
 export function copiesOf(instance: Instance): readonly Instance[] {
   const { service, primitive } = instance;
   if (service.pool?.unique !== false || primitive.implicit !== undefined) return [instance];
-  return flatMap(service.rows, (row) => row.instances.filter((copy) => copy.primitive === primitive));
+  return flatMap(service.rows, (row) => row.instances).filter((copy) => copy.primitive === primitive);
 }
 
 /** Its own fact on a node, or that of a copy. Without one, it has not been probed there. */
 export function sharedFactOn(instance: Instance, node: Node): Fact | undefined {
-  for (const copy of [instance, ...copiesOf(instance)]) {
+  const own = factOn(instance, node);
+  if (own !== undefined) return own;
+
+  for (const copy of copiesOf(instance)) {
     const fact = factOn(copy, node);
     if (fact !== undefined) return fact;
   }

@@ -13,14 +13,14 @@ export interface LinkDraft {
 }
 
 /** The connections that are no longer configured, but whose nodes may still run resources. */
-export function findRemovedConnections(definitions: Definitions, primitives: readonly Primitive[]): Primitive[] {
+export function findRemovedConnections(definitions: Definitions): Primitive[] {
   const found = new Map<string, Primitive>();
   let configured: ReadonlySet<string> | undefined;
   for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
     for (const history of historiesOf(state)) {
       const { id, type, provider } = history.attributes;
       if (type !== "remote" || provider !== "pacemaker" || id === undefined) continue;
-      configured ??= new Set(primitives.map((primitive) => primitive.id));
+      configured ??= new Set(definitions.primitives.map((primitive) => primitive.id));
       if (!configured.has(id) && !found.has(id)) found.set(id, orphanOf(definitions, history));
     }
   }

@@ -3,6 +3,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Entry } from "../../../model/history/entries.ts";
 import type { Definitions } from "../define/definitions.ts";
+import { factOn } from "./queries.ts";
 import type { Distrust, Fact, Failure, Instance, Migration, Node, Observation, Row, Service } from "./state.ts";
 
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -63,7 +64,7 @@ export function isActive({ role }: Pick<Fact, "role">): boolean {
 
 /** The instance's fact on a node, which is added if the node has no history of it. */
 export function ensureFact(instance: InstanceDraft, node: NodeDraft, historyId: string): FactDraft {
-  const known = instance.facts.find((fact) => fact.node === node);
+  const known = factOn(instance, node);
   if (known !== undefined) return known;
 
   const fact: FactDraft = { node, historyId, role: "Stopped", known: false, monitors: [], failures: [], failCount: 0 };

@@ -2,11 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseXml } from "../../../../../runtime/compat/xml.ts";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import { REDACTED } from "../../../../../runtime/model/embedded-passwords.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { changeOf, unfencingDigests } from "../../../../../runtime/services/scheduler/define/changes.ts";
 import { define, primitivesWithin } from "../../../../../runtime/services/scheduler/define/define.ts";
+import type { Definitions } from "../../../../../runtime/services/scheduler/define/definitions.ts";
 import { operationOf } from "../../../../../runtime/services/scheduler/define/operations.ts";
 import { parametersOf } from "../../../../../runtime/services/scheduler/define/parameters.ts";
 import { digestText } from "../../../../../runtime/services/scheduler/digest-text.ts";
@@ -28,6 +30,38 @@ test("a probe takes the timeout of the most frequent enabled monitor", () => {
     "op monitor interval=9 timeout=9 op monitor interval=5 timeout=5 op monitor interval=1 timeout=1 enabled=false";
   const { definitions, primitive } = defined("db", `primitive db ${monitors}`);
   assert.equal(operationOf(definitions, primitive, "monitor", 0).timeoutMs, 5000);
+});
+
+function withTimeoutWhere(condition: string) {
+  return parseXml(`<cib><configuration>
+    <resources><primitive id="a" class="ocf" type="A"/><primitive id="b" class="ocf" type="B"/></resources>
+    <op_defaults><meta_attributes><rule>${condition}</rule><nvpair name="timeout" value="7"/></meta_attributes></op_defaults>
+  </configuration></cib>`);
+}
+
+test("primitives share an operation only if its defaults are the same for them", () => {
+  const probes = (definitions: Definitions) =>
+    definitions.primitives.map((primitive) => operationOf(definitions, primitive, "monitor", 0));
+
+  const lines = ["primitive a", "primitive b op monitor interval=5 timeout=5", "primitive c"];
+  const [a, b, c] = probes(defined("a", ...lines).definitions);
+  assert.equal(a, c);
+  assert.equal(b?.timeoutMs, 5000);
+
+  const [other, matching] = probes(
+    define(withTimeoutWhere('<rsc_expression type="B"/>'), { nowEpochSeconds: 0, md5Hex }),
+  );
+  assert.deepEqual([other?.timeoutMs, matching?.timeoutMs], [20_000, 7000]);
+});
+
+test("a configuration is read again only if it has a date rule", () => {
+  const isReused = (condition: string): boolean => {
+    const cib = withTimeoutWhere(condition);
+    const at = (nowEpochSeconds: number) => define(cib, { nowEpochSeconds, md5Hex }).resources;
+    return at(1) === at(2);
+  };
+  assert.equal(isReused('<rsc_expression type="B"/>'), true);
+  assert.equal(isReused('<date_expression operation="gt" start="2030-01-01"/>'), false);
 });
 
 test("a failed stop fences, or blocks without fencing, and never merely stops", () => {
