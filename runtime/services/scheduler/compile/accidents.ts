@@ -1,8 +1,10 @@
 // Settings that have no effect in Pacemaker, or only half of it. Honouring them would disturb clusters that have been
 // running with them, so they work the same here, with a warning.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Group } from "../define/definitions.ts";
+import { warningIn } from "../define/problems.ts";
 import type { Row, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
 import type { Cluster, Colocation, Location, Origin, TicketDependency } from "./cluster.ts";
@@ -62,26 +64,23 @@ function warnings<Relation extends { readonly origin: Origin }>(
   relations: readonly Relation[],
   textOf: (relation: Relation) => string,
 ): Problem[] {
+  if (relations.length === 0) return [];
+
   const byId = new Map(relations.map((relation) => [relation.origin.constraint, relation]));
-  return [...byId].map(([id, relation]) => ({
-    severity: "warning",
-    code,
-    element: id,
-    text: `Constraint "${id}" ${textOf(relation)}`,
-  }));
+  return [...byId].map(([id, relation]) => warningIn(id, code, `Constraint "${id}" ${textOf(relation)}`));
 }
 
 export function accidentsIn(relations: Relations): Problem[] {
-  return [namedContents, idleLocations, idleColocations, idleTickets, negativeStickiness].flatMap((find) =>
-    find(relations),
-  );
+  const finders = [namedContents, idleLocations, idleColocations, idleTickets, negativeStickiness];
+  return flatMap(finders, (find) => find(relations));
 }
 
 function namedContents({ locations, colocations, ticketDependencies }: Relations): Problem[] {
+  const isAliased = ({ subject }: Pick<Location, "subject">) => subject.alias !== undefined;
   const dependents = colocations.map(({ dependent, origin }) => ({ subject: dependent, origin }));
   return warnings(
     "bundle-primitive-named",
-    [...locations, ...dependents, ...ticketDependencies].filter(({ subject }) => subject.alias !== undefined),
+    [...locations.filter(isAliased), ...dependents.filter(isAliased), ...ticketDependencies.filter(isAliased)],
     ({ subject: { id, alias } }) =>
       `names "${alias}", which is inside a bundle, so it has no effect on the containers. Name "${id}" instead.`,
   );
@@ -131,6 +130,6 @@ function negativeStickiness({ services }: Relations): Problem[] {
     .filter(({ rows }) => rows[0]?.instances.some(({ primitive }) => primitive.settings.stickiness < 0))
     .map(({ id }) => {
       const text = `A negative resource-stickiness has no effect on "${id}", and counts as 0. Write 0, or use a location constraint to move it.`;
-      return { severity: "warning", code: "stickiness-negative", element: id, text };
+      return warningIn(id, "stickiness-negative", text);
     });
 }

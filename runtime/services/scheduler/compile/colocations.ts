@@ -1,6 +1,7 @@
 // Colocation constraints, lowered to pairs of a dependent and its primary.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { flatMap } from "../../../kernel/objects.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import type { Colocation, Subject } from "./cluster.ts";
 import {
@@ -9,6 +10,7 @@ import {
   isList,
   type Members,
   neighbours,
+  type Pair,
   roleIn,
   type Scope,
   scoreIn,
@@ -20,7 +22,8 @@ import {
 interface Bond {
   readonly dependents: Members;
   readonly primaries: Members;
-  readonly pairs: readonly (readonly [dependent: Subject, primary: Subject])[];
+  /** The first of each follows the next. */
+  readonly pairs: readonly Pair<Subject>[];
   readonly score: number;
 }
 
@@ -28,21 +31,16 @@ export function colocationsOf(scope: Scope, constraint: Element): Colocation[] {
   const { id = "", score: written = "0", influence, "node-attribute": attribute = "#uname" } = constraint.attributes;
   const score = scoreIn(scope, written);
   const sets = setsOf(scope, constraint);
-  const bonds = [
-    ...sets.map((set) =>
-      bondWithin(set, set.attributes["score"] === undefined ? score : scoreIn(scope, set.attributes["score"])),
-    ),
-    ...neighbours(sets.length > 0 ? sets : sidesOf(scope, constraint)).map(([first, next]) =>
-      bondBetween(first, next, score),
-    ),
-  ];
+  const bonds = sets.map((set) => bondWithin(set, scoreIn(scope, set.attributes["score"] ?? written)));
+  const sides = sets.length > 0 ? neighbours(sets) : [sidesOf(scope, constraint)];
+  for (const { first, next } of sides) bonds.push(bondBetween(first, next, score));
 
-  return bonds.flatMap((bond) => {
+  return flatMap(bonds, (bond) => {
     const dependentRole = roleIn(bond.dependents.attributes["role"]);
     const primaryRole = roleIn(bond.primaries.attributes["role"]);
-    const pairs = bond.score === 0 ? [] : bond.pairs.filter(([dependent, primary]) => dependent !== primary);
+    const pairs = bond.score === 0 ? [] : bond.pairs.filter(({ first, next }) => first !== next);
 
-    return pairs.map(([dependent, primary]) => ({
+    return pairs.map(({ first: dependent, next: primary }) => ({
       dependent,
       primary,
       dependentRole,
@@ -55,14 +53,15 @@ export function colocationsOf(scope: Scope, constraint: Element): Colocation[] {
   });
 }
 
-function sidesOf(scope: Scope, constraint: Element): Members[] {
+function sidesOf(scope: Scope, constraint: Element): Pair<Members> {
   const { attributes } = constraint;
   if (isList(scope, attributes["rsc"]) && isList(scope, attributes["with-rsc"])) {
     throw new ConstraintFault("two templates or tags cannot be colocated");
   }
-  return ["rsc", "with-rsc"].map((side) =>
-    sideOf(scope, constraint, side, { role: attributes[`${side}-role`] ?? "Started" }),
-  );
+  return {
+    first: sideOf(scope, constraint, "rsc", { role: attributes["rsc-role"] ?? "" }),
+    next: sideOf(scope, constraint, "with-rsc", { role: attributes["with-rsc-role"] ?? "" }),
+  };
 }
 
 /** In a sequence each member follows the one before it, as in a group. Members that repel each other do so in every pair. */
@@ -70,14 +69,14 @@ function bondWithin(set: Members, score: number): Bond {
   const { subjects, sequential, attributes } = set;
   const inOrder = !sequential ? [] : score > 0 ? neighbours(subjects) : allPairs(subjects);
   const isReversed = score > 0 && (attributes["ordering"] ?? "group") !== "group";
-  const pairs = isReversed ? inOrder : inOrder.map(([earlier, later]) => [later, earlier] as const);
+  const pairs = isReversed ? inOrder : inOrder.map(({ first, next }) => ({ first: next, next: first }));
   return { dependents: set, primaries: set, pairs, score };
 }
 
 /** Each set follows the next one. */
 function bondBetween(dependents: Members, primaries: Members, score: number): Bond {
   const ends = endOf(primaries, "last");
-  const pairs = endOf(dependents, "first").flatMap((dependent) => ends.map((primary) => [dependent, primary] as const));
+  const pairs = flatMap(endOf(dependents, "first"), (first) => ends.map((next) => ({ first, next })));
   return { dependents, primaries, pairs, score };
 }
 

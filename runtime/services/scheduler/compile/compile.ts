@@ -48,6 +48,7 @@ function withRelations(observation: Observation): Cluster {
     });
 
   const written = {
+    services: observation.services,
     // What is stopped has no location.
     locations: lower("rsc_location", locationsOf).filter(({ role }) => role !== "Stopped"),
     colocations: lower("rsc_colocation", colocationsOf),
@@ -60,7 +61,7 @@ function withRelations(observation: Observation): Cluster {
   }
 
   const locations = written.locations.filter(({ subject, role }) => subject.alias === undefined || role === "Promoted");
-  const ticketDependencies = written.ticketDependencies.flatMap(withoutContainers);
+  const ticketDependencies = flatMap(written.ticketDependencies, withoutContainers);
 
   const recheckAtEpochSeconds = locations.reduce(
     (soonest, { changesAtEpochSeconds }) => earliest(soonest, changesAtEpochSeconds),
@@ -75,6 +76,6 @@ function withRelations(observation: Observation): Cluster {
     ...observation,
     distrusted,
     recheckAtEpochSeconds,
-    problems: [...problems, ...accidentsIn({ ...written, services: observation.services })],
+    problems: [...problems, ...accidentsIn(written)],
   };
 }

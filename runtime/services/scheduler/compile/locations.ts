@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
+import { flatMap } from "../../../kernel/objects.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { readResourcePattern } from "../../../model/values/pattern.ts";
 import { type RuleInput, ruleHolds } from "../../../model/values/rule.ts";
@@ -39,6 +40,7 @@ export function locationsOf(scope: Scope, constraint: Element): Location[] {
       subject,
       role: placedRole(role),
       scores,
+      changesAtEpochSeconds: undefined,
       discovery,
       origin: { constraint: id },
     }));
@@ -66,7 +68,7 @@ function targetsOf(scope: Scope, constraint: Element): Target[] {
   const { rsc, role, "rsc-pattern": source } = constraint.attributes;
   if (rsc !== undefined || source === undefined) {
     const sets = setsOf(scope, constraint);
-    return (sets.length > 0 ? sets : [sideOf(scope, constraint, "rsc", {})]).flatMap(({ subjects, attributes }) =>
+    return flatMap(sets.length > 0 ? sets : [sideOf(scope, constraint, "rsc", {})], ({ subjects, attributes }) =>
       subjects.map((subject) => ({ subject, role: attributes["role"] ?? role })),
     );
   }
@@ -74,7 +76,7 @@ function targetsOf(scope: Scope, constraint: Element): Target[] {
   const read = readResourcePattern(source);
   if ("fault" in read)
     throw new ConstraintFault(`its rsc-pattern "${source}" cannot be read: ${read.fault.replace(/\.$/, "")}`);
-  return scope.names.wholes.flatMap((subject) => {
+  return flatMap(scope.names.wholes, (subject) => {
     const groups = read.pattern.match(subject.id);
     return (groups === undefined) === read.inverted ? [{ subject, role, groups }] : [];
   });
@@ -95,6 +97,7 @@ function evaluate(
   };
 
   const { nowEpochSeconds, zoneMinutes, resolve } = definitions.ruleInput;
+  const needsParameters = rule.children.some(({ name, attributes }) => name === "rule" || "value-source" in attributes);
   const scores = new Map<Node, number>();
   for (const node of nodes) {
     const input: RuleInput = {
@@ -105,7 +108,7 @@ function evaluate(
       expandName,
       nodeAttributes: node.attributes,
       resourceMeta: subject.definition.meta,
-      resourceParameters: parametersOn(definitions, subject, node),
+      resourceParameters: needsParameters ? parametersOn(definitions, subject, node) : undefined,
     };
     const score = ruleHolds(rule, input) ? scoreOn(node) : undefined;
     if (score !== undefined) scores.set(node, score);

@@ -25,7 +25,7 @@ export function orderingsOf(scope: Scope, constraint: Element): Ordering[] {
     const within = sets.flatMap((set) =>
       orderWithin(set, mannerOf({ ...attributes, ...set.attributes }, { ...manner.origin, element: set.id })),
     );
-    return [...within, ...neighbours(sets).flatMap(([first, next]) => orderBetween(first, next, manner))];
+    return [...within, ...neighbours(sets).flatMap(({ first, next }) => orderBetween(first, next, manner))];
   }
 
   // A tag or template turns both sides into sets, and the action of a set is start by default.
@@ -71,33 +71,32 @@ function orderWithin(set: Members, manner: Manner): Ordering[] {
     sequential: false,
     attributes: { action: verbOf(set) },
   });
-  return pairs.flatMap(([earlier, later]) => orderBetween(alone(earlier), alone(later), manner));
+  return flatMap(pairs, ({ first, next }) => orderBetween(alone(first), alone(next), manner));
 }
 
-function orderBetween(first: Members, next: Members, manner: Manner): Ordering[] {
-  const forward = orderSides(sideDoing(first, verbOf(first)), sideDoing(next, verbOf(next)), manner);
-  if (manner.direction === "one-way") return forward;
+function orderBetween(first: Members, next: Members, { kind, direction, origin }: Manner): Ordering[] {
+  const orderings: Ordering[] = [];
 
-  const [before, after] = [sideDoing(next, INVERSE[verbOf(next)]), sideDoing(first, INVERSE[verbOf(first)])];
-  return [...forward, ...orderSides(before, after, { ...manner, direction: "inverse" })];
+  // Every pair is ordered, even in a sequence, because the members at its ends may have nothing to do.
+  const add = (before: Members, verb: Verb, after: readonly Event[], direction: Manner["direction"]): void => {
+    // Whatever goes down is awaited in full.
+    const isAnyOf =
+      (verb === "start" || verb === "promote") && parseBoolean(before.attributes["require-all"]) === false;
+    const events = eventsOf(before, verb);
+    const minimum = isAnyOf ? 1 : undefined;
+    for (const first of isAnyOf ? [events] : events.map((event) => [event])) {
+      for (const then of after)
+        orderings.push({ first, then, kind: isAnyOf ? "mandatory" : kind, minimum, direction, origin });
+    }
+  };
+
+  const firstVerb = verbOf(first);
+  const nextVerb = verbOf(next);
+  add(first, firstVerb, eventsOf(next, nextVerb), direction);
+  if (direction !== "one-way") add(next, INVERSE[nextVerb], eventsOf(first, INVERSE[firstVerb]), "inverse");
+  return orderings;
 }
 
-interface Side {
-  readonly events: readonly Event[];
-  /** One of the events suffices for what follows. */
-  readonly anyOf: boolean;
-}
-
-function sideDoing({ subjects, attributes }: Members, verb: Verb): Side {
-  // Whatever goes down is awaited in full.
-  const goesUp = verb === "start" || verb === "promote";
-  const anyOf = goesUp && parseBoolean(attributes["require-all"]) === false;
-  return { events: subjects.map((subject) => ({ subject, verb })), anyOf };
-}
-
-/** Every pair is ordered, even in a sequence, because the members at its ends may have nothing to do. */
-function orderSides(before: Side, after: Side, manner: Manner): Ordering[] {
-  if (before.anyOf)
-    return after.events.map((then) => ({ first: before.events, then, minimum: 1, ...manner, kind: "mandatory" }));
-  return flatMap(before.events, (event) => after.events.map((then) => ({ first: [event], then, ...manner })));
+function eventsOf({ subjects }: Members, verb: Verb): Event[] {
+  return subjects.map((subject) => ({ subject, verb }));
 }

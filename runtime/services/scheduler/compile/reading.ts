@@ -1,6 +1,7 @@
 // What all kinds of constraint share: their resources, sets, roles and scores, and the faults for which one is ignored.
 
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { flatMap } from "../../../kernel/objects.ts";
 import { parseScore } from "../../../model/values/score.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
@@ -40,7 +41,7 @@ export function setsOf(scope: Scope, constraint: Element): Members[] {
 
     return {
       id: idOf(set),
-      subjects: childrenNamed(set, "resource_ref").flatMap((reference) => subjectsNamed(scope, idOf(reference))),
+      subjects: flatMap(childrenNamed(set, "resource_ref"), (reference) => subjectsNamed(scope, idOf(reference))),
       sequential: parseBoolean(set.attributes["sequential"]) ?? true,
       attributes: set.attributes,
     };
@@ -60,13 +61,14 @@ export function sideOf(
 }
 
 export function isList({ names }: Scope, name = ""): boolean {
-  return !names.subjects.has(name) && names.lists.has(name);
+  return names.lists.has(name) && !names.subjects.has(name);
 }
 
 function subjectsNamed({ names }: Scope, name: string): Subject[] {
-  const ids = names.subjects.has(name) ? [name] : (names.lists.get(name) ?? [name]);
+  const named = names.subjects.get(name);
+  if (named !== undefined) return [named];
 
-  return ids.map((id) => {
+  return (names.lists.get(name) ?? [name]).map((id) => {
     const subject = names.subjects.get(id);
     if (subject !== undefined) return subject;
     const outer = names.enclosing.get(id);
@@ -89,15 +91,17 @@ export function scoreIn({ observation }: Scope, text: string): number {
   return score;
 }
 
+export interface Pair<T> {
+  readonly first: T;
+  readonly next: T;
+}
+
 /** Each item with its successor. */
-export function neighbours<T>(items: readonly T[]): (readonly [T, T])[] {
-  return items.flatMap((item, index) => {
-    const next = items[index + 1];
-    return next === undefined ? [] : [[item, next] as const];
-  });
+export function neighbours<T>(items: readonly T[]): Pair<T>[] {
+  return items.slice(1).map((next, index) => ({ first: items[index] ?? next, next }));
 }
 
 /** Each item with every later one. */
-export function allPairs<T>(items: readonly T[]): (readonly [T, T])[] {
-  return items.flatMap((item, index) => items.slice(index + 1).map((later) => [item, later] as const));
+export function allPairs<T>(items: readonly T[]): Pair<T>[] {
+  return items.flatMap((first, index) => items.slice(index + 1).map((next) => ({ first, next })));
 }

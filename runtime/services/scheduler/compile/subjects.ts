@@ -22,9 +22,8 @@ export function namesIn({ services, definitions }: Observation): Names {
   const enclosing = new Map<string, string>();
 
   for (const whole of wholes) {
-    for (const subject of [whole, ...partsOf(whole.service)]) {
-      if (!subjects.has(subject.id)) subjects.set(subject.id, subject);
-    }
+    if (!subjects.has(whole.id)) subjects.set(whole.id, whole);
+    for (const part of partsOf(whole.service)) if (!subjects.has(part.id)) subjects.set(part.id, part);
   }
 
   for (const whole of wholes) {

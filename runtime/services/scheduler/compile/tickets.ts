@@ -33,21 +33,23 @@ interface Loss {
 }
 
 /** The active instances that have lost their ticket, in the role that needs it. A ticket in standby only stops them. */
-function* losses(dependencies: readonly TicketDependency[], policy: TicketDependency["lossPolicy"]): Generator<Loss> {
+function losses(dependencies: readonly TicketDependency[], policy: TicketDependency["lossPolicy"]): Loss[] {
+  const found: Loss[] = [];
   for (const dependency of dependencies) {
     const { subject, role, ticket, lossPolicy } = dependency;
     if (lossPolicy !== policy || ticket.granted) continue;
     for (const instance of subject.rows.flat()) {
       for (const fact of instance.active) {
-        if (role === undefined || role === fact.role) yield { dependency, instance, node: fact.node };
+        if (role === undefined || role === fact.role) found.push({ dependency, instance, node: fact.node });
       }
     }
   }
+  return found;
 }
 
 /** The ids of the instances that loss-policy=freeze leaves alone. */
 export function frozenByTickets(dependencies: readonly TicketDependency[]): Set<string> {
-  return new Set([...losses(dependencies, "freeze")].map(({ instance }) => instance.id));
+  return new Set(losses(dependencies, "freeze").map(({ instance }) => instance.id));
 }
 
 /** Adds the nodes that loss-policy=fence condemns. */
