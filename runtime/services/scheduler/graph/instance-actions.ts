@@ -11,7 +11,7 @@ import type { Instance, Node, Service } from "../observe/state.ts";
 import type { Edge } from "../order/plan.ts";
 import type { Placement } from "../place/placement.ts";
 import type { Steps } from "../steps/step.ts";
-import { instanceMeta, type Meta, taskMeta } from "./meta.ts";
+import { type Attributes, addGiven, addInstanceMeta, addTaskMeta } from "./meta.ts";
 import { executorId, type InstanceTask, keyUnder, operationName } from "./names.ts";
 import { notifyLists } from "./notify-lists.ts";
 
@@ -24,7 +24,7 @@ export class InstanceActions {
   readonly #cluster: Cluster;
   readonly #placement: Placement;
   readonly #steps: Steps;
-  readonly #lists = new Map<Service, readonly Meta[]>();
+  readonly #lists = new Map<Service, Values>();
   readonly #metaNames = new Map<string, string>();
   /** By instance index. An instance's probes on other nodes are usually the same. */
   readonly #lastProbes: (Content | undefined)[];
@@ -39,7 +39,8 @@ export class InstanceActions {
   of(task: InstanceTask, id: number, inputs: readonly Edge[]): GraphAction {
     const { node } = task;
     const { kind, operation, operationKey, internalOperationKey, primitive, attributes, downed } = this.#content(task);
-    const connection = kind === "resource" ? this.#cluster.links.get(node)?.connection : undefined;
+    const connection =
+      kind === "resource" && node.kind !== "member" ? this.#cluster.links.get(node)?.connection : undefined;
 
     // Spelled out, because a spread is several times slower.
     return {
@@ -80,7 +81,8 @@ export class InstanceActions {
 
   #operation(task: InstanceTask): Operation {
     if (task.kind === "monitor") return task.operation;
-    const [name, intervalMs] = task.kind === "cancel" ? [task.name, task.intervalMs] : [operationName(task), 0];
+    const name = task.kind === "cancel" ? task.name : operationName(task);
+    const intervalMs = task.kind === "cancel" ? task.intervalMs : 0;
     return operationOf(this.#cluster.definitions, task.instance.primitive, name, intervalMs, task.node);
   }
 
@@ -101,17 +103,21 @@ export class InstanceActions {
 
   #attributes(task: InstanceTask, operation: Operation, parameters: Values): Readonly<Record<string, string>> {
     const { instance, node } = task;
-    const attributes: Record<string, string> = Object.fromEntries(parameters);
-    const add = (meta: Iterable<Meta>) => {
-      for (const [name, value] of meta) if (value !== undefined) attributes[this.#metaName(name)] = `${value}`;
+    const attributes: Attributes = {};
+    const add = (value: string, name: string): void => {
+      // An assignment to this name would be lost.
+      if (name === "__proto__") Object.defineProperty(attributes, name, { value, enumerable: true });
+      else attributes[name] = value;
     };
+    const addMeta = (value: string, name: string): void => add(value, this.#metaName(name));
 
     const host = task.kind === "cancel" ? undefined : this.#cluster.links.get(node)?.host;
-    add(operation.meta);
-    if (host !== undefined) add([["physical_host", this.#nodeDuring(task, host)?.name]]);
-    add(instanceMeta(instance));
-    add(taskMeta(task));
-    if (ANNOUNCED.has(operationName(task))) add(this.#notifyLists(instance));
+    parameters.forEach(add);
+    operation.meta.forEach(addMeta);
+    addGiven(attributes, "CRM_meta_physical_host", host && this.#nodeDuring(task, host)?.name);
+    addInstanceMeta(attributes, instance);
+    addTaskMeta(attributes, task);
+    if (ANNOUNCED.has(operationName(task))) this.#notifyLists(instance)?.forEach(add);
     return attributes;
   }
 
@@ -122,8 +128,8 @@ export class InstanceActions {
     return key;
   }
 
-  #notifyLists({ service, primitive }: Instance): readonly Meta[] {
-    if (service.pool?.notify !== true || primitive.implicit !== undefined) return [];
+  #notifyLists({ service, primitive }: Instance): Values | undefined {
+    if (service.pool?.notify !== true || primitive.implicit !== undefined) return undefined;
     const lists = this.#lists.get(service) ?? notifyLists(this.#cluster, this.#steps, service);
     this.#lists.set(service, lists);
     return lists;

@@ -1,77 +1,67 @@
-// The meta attributes that an agent receives about its instance and about the task, without their CRM_meta_ prefix.
+// The meta attributes that an agent receives about its instance and about the task.
 
 import { OCF_NOT_RUNNING, OCF_OK } from "../../executor/ocf.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { InstanceTask } from "./names.ts";
 
-/** One without a value is left out. */
-export type Meta = readonly [name: string, value: string | number | boolean | undefined];
+export type Attributes = Record<string, string>;
 
 const COMPLETED = { demote: "demoted", stop: "stopped", start: "running", promote: "promoted" } as const;
 
-export function instanceMeta({ primitive, service: { pool, definition }, row }: Instance): Meta[] {
+export function addInstanceMeta(attributes: Attributes, { primitive, service, row }: Instance): void {
   const { meta, implicit, hostedBy } = primitive;
-  const passedOn: Meta[] = [
-    ["container", definition.kind === "bundle" && implicit === undefined ? undefined : hostedBy],
-    ["container_attribute_target", implicit === undefined ? meta.get("container-attribute-target") : undefined],
-    ["remote_node", implicit === undefined ? meta.get("remote-node") : undefined],
-  ];
-  if (pool === undefined || implicit !== undefined) return passedOn;
+  const { pool, definition } = service;
+  const isContent = definition.kind === "bundle" && implicit === undefined;
+  if (hostedBy !== undefined && !isContent) attributes["CRM_meta_container"] = hostedBy;
+  if (implicit !== undefined) return;
 
-  const [promotedMax, promotedPerNode] = pool.promotable ? [pool.promotedMax, pool.promotedPerNode] : [];
-  return [
-    ...passedOn,
-    ["clone", row.index],
-    ["clone_max", pool.size],
-    ["clone_node_max", pool.perNode],
-    ["globally_unique", pool.unique],
-    ["notify", pool.notify],
-    ["promoted_max", promotedMax],
-    ["promoted_node_max", promotedPerNode],
-    // Agents from before OCF 1.1 read these two.
-    ["master_max", promotedMax],
-    ["master_node_max", promotedPerNode],
-  ];
+  addGiven(attributes, "CRM_meta_container_attribute_target", meta.get("container-attribute-target"));
+  addGiven(attributes, "CRM_meta_remote_node", meta.get("remote-node"));
+  if (pool === undefined) return;
+
+  attributes["CRM_meta_clone"] = `${row.index}`;
+  attributes["CRM_meta_clone_max"] = `${pool.size}`;
+  attributes["CRM_meta_clone_node_max"] = `${pool.perNode}`;
+  attributes["CRM_meta_globally_unique"] = `${pool.unique}`;
+  attributes["CRM_meta_notify"] = `${pool.notify}`;
+  if (!pool.promotable) return;
+
+  attributes["CRM_meta_promoted_max"] = `${pool.promotedMax}`;
+  attributes["CRM_meta_promoted_node_max"] = `${pool.promotedPerNode}`;
+  // Agents from before OCF 1.1 read these two.
+  attributes["CRM_meta_master_max"] = `${pool.promotedMax}`;
+  attributes["CRM_meta_master_node_max"] = `${pool.promotedPerNode}`;
 }
 
-export function taskMeta(task: InstanceTask): Meta[] {
-  switch (task.kind) {
-    case "role":
-      if (task.operation !== "migrate_to" && task.operation !== "migrate_from") return [];
-      return [
-        ["migrate_source", task.migration?.source.name],
-        ["migrate_target", task.migration?.target.name],
-        // A later plan must see that a migration is under way.
-        [
-          "record_pending",
-          task.operation === "migrate_to" && task.instance.primitive.connectsTo === undefined ? true : undefined,
-        ],
-      ];
-    case "probe":
-      return [["op_target_rc", OCF_NOT_RUNNING]];
-    case "monitor":
-      return [["op_target_rc", task.expectedResult === OCF_OK ? undefined : task.expectedResult]];
-    case "cancel": {
-      const monitors = task.why === "role" ? [] : (factOn(task.instance, task.node)?.monitors ?? []);
-      const monitor = monitors.find(({ name, intervalMs }) => name === task.name && intervalMs === task.intervalMs);
-      return [
-        ["operation", task.name],
-        ["call_id", monitor?.entry.attributes["call-id"]],
-      ];
-    }
-    case "notify":
-      return [
-        ["notify_type", task.phase],
-        ["notify_operation", task.verb],
-        ["notify_key_type", task.phase],
-        ["notify_key_operation", task.phase === "pre" ? task.verb : COMPLETED[task.verb]],
-      ];
-    case "clear-failures":
-      return [["op_no_wait", true]];
-    case "release-lock":
-      return [["on_fail", "ignore"]];
-    default:
-      return [];
+export function addTaskMeta(attributes: Attributes, task: InstanceTask): void {
+  if (task.kind === "role" && (task.operation === "migrate_to" || task.operation === "migrate_from")) {
+    addGiven(attributes, "CRM_meta_migrate_source", task.migration?.source.name);
+    addGiven(attributes, "CRM_meta_migrate_target", task.migration?.target.name);
+    // A later plan must see that a migration is under way.
+    const isRecorded = task.operation === "migrate_to" && task.instance.primitive.connectsTo === undefined;
+    if (isRecorded) attributes["CRM_meta_record_pending"] = "true";
+  } else if (task.kind === "probe") {
+    attributes["CRM_meta_op_target_rc"] = `${OCF_NOT_RUNNING}`;
+  } else if (task.kind === "monitor" && task.expectedResult !== OCF_OK) {
+    attributes["CRM_meta_op_target_rc"] = `${task.expectedResult}`;
+  } else if (task.kind === "cancel") {
+    const monitors = task.why === "role" ? [] : (factOn(task.instance, task.node)?.monitors ?? []);
+    const monitor = monitors.find(({ name, intervalMs }) => name === task.name && intervalMs === task.intervalMs);
+    attributes["CRM_meta_operation"] = task.name;
+    addGiven(attributes, "CRM_meta_call_id", monitor?.entry.attributes["call-id"]);
+  } else if (task.kind === "notify") {
+    attributes["CRM_meta_notify_type"] = task.phase;
+    attributes["CRM_meta_notify_operation"] = task.verb;
+    attributes["CRM_meta_notify_key_type"] = task.phase;
+    attributes["CRM_meta_notify_key_operation"] = task.phase === "pre" ? task.verb : COMPLETED[task.verb];
+  } else if (task.kind === "clear-failures") {
+    attributes["CRM_meta_op_no_wait"] = "true";
+  } else if (task.kind === "release-lock") {
+    attributes["CRM_meta_on_fail"] = "ignore";
   }
+}
+
+export function addGiven(attributes: Attributes, name: string, value: string | undefined): void {
+  if (value !== undefined) attributes[name] = value;
 }

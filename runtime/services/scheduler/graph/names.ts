@@ -8,7 +8,7 @@ import type { NodeStep, RoleStep } from "../steps/step.ts";
 
 export type InstanceTask = RoleStep | Exclude<Chore, { readonly kind: "record-maintenance" }>;
 
-export interface ActionName {
+interface ActionName {
   readonly operation: string;
   readonly operationKey: string;
 }

@@ -1,50 +1,55 @@
 // The notify_* lists, which tell an agent the state of its pool before the transition, and the changes in it.
 // Source of the names: Pacemaker Explained, "Clone Notifications".
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { announcedSteps, audienceOf } from "../chores/notifications.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import type { Role } from "../define/definitions.ts";
+import type { Role, Values } from "../define/definitions.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
-import type { Meta } from "./meta.ts";
 
 interface Entry {
   readonly instance: Instance;
   readonly node: Node;
 }
 
-export function notifyLists(cluster: Cluster, steps: Steps, service: Service): readonly Meta[] {
+export function notifyLists(cluster: Cluster, steps: Steps, service: Service): Values {
   const audience = audienceOf(service);
   const changes = announcedSteps(steps, audience);
-  const active = audience.flatMap((instance) => instance.active.slice(0, 1).map((fact) => ({ instance, ...fact })));
+  const active = flatMap(audience, (instance) =>
+    instance.active.slice(0, 1).map(({ node, role }) => ({ instance, node, role })),
+  );
   const inRole = (wanted: Role) => active.filter(({ role }) => role === wanted);
   const doing = (verb: string) => changes.filter(({ operation }) => operation === verb);
 
-  const lists: Readonly<Record<string, readonly Entry[]>> = {
-    active,
-    promoted: inRole("Promoted"),
-    unpromoted: inRole("Unpromoted"),
-    // Agents from before OCF 1.1 read these two.
-    master: inRole("Promoted"),
-    slave: inRole("Unpromoted"),
-    demote: doing("demote"),
-    // An instance on a lost node counts as stopping even while its node cannot be fenced.
-    stop: audience.flatMap(({ index }) => steps.paths[index]?.steps.filter(isListedStop) ?? []),
-    start: doing("start"),
-    promote: doing("promote"),
+  const lists = new Map<string, string>();
+  // The Nth instance is on the Nth node.
+  const add = (name: string, entries: readonly Entry[]): void => {
+    const sorted = entries.toSorted((left, right) => compareText(left.instance.id, right.instance.id));
+    lists.set(`CRM_meta_notify_${name}_resource`, listText(sorted.map(({ instance }) => instance.id)));
+    lists.set(`CRM_meta_notify_${name}_uname`, listText(sorted.map(({ node }) => node.name)));
   };
+
+  add("active", active);
+  add("promoted", inRole("Promoted"));
+  add("unpromoted", inRole("Unpromoted"));
+  // Agents from before OCF 1.1 read these two.
+  add("master", inRole("Promoted"));
+  add("slave", inRole("Unpromoted"));
+  add("demote", doing("demote"));
+  // An instance on a lost node counts as stopping even while its node cannot be fenced.
+  add("stop", flatMap(audience, ({ index }) => steps.paths[index]?.steps ?? []).filter(isListedStop));
+  add("start", doing("start"));
+  add("promote", doing("promote"));
 
   const inactive = audience.filter((instance) => instance.active.length === 0);
   const hosts = cluster.nodes.map((node) => cluster.links.get(node)?.host?.active[0]?.node ?? node);
   const usesHosts = audience[0]?.primitive.meta.get("container-attribute-target") === "host";
-  return [
-    ...Object.entries(lists).flatMap(([name, entries]) => parallelLists(name, entries)),
-    ["notify_inactive_resource", listText(inactive.map(({ id }) => id).sort(compareText))],
-    ["notify_all_uname", nodeList(cluster.nodes)],
-    ["notify_all_hosts", usesHosts ? nodeList(hosts) : undefined],
-    ["notify_available_uname", nodeList(availableNodes(cluster, service))],
-  ];
+  lists.set("CRM_meta_notify_inactive_resource", listText(inactive.map(({ id }) => id).sort(compareText)));
+  lists.set("CRM_meta_notify_all_uname", nodeList(cluster.nodes));
+  if (usesHosts) lists.set("CRM_meta_notify_all_hosts", nodeList(hosts));
+  return lists.set("CRM_meta_notify_available_uname", nodeList(availableNodes(cluster, service)));
 }
 
 function isListedStop({ operation, implied, blocked, node }: RoleStep): boolean {
@@ -70,15 +75,6 @@ function availableNodes({ definitions, nodes, links, locations }: Cluster, servi
 
 function nodeList(nodes: readonly Node[]): string {
   return listText(nodes.map(({ name }) => name));
-}
-
-/** The Nth instance is on the Nth node. */
-function parallelLists(name: string, entries: readonly Entry[]): Meta[] {
-  const sorted = entries.toSorted((left, right) => compareText(left.instance.id, right.instance.id));
-  return [
-    [`notify_${name}_resource`, listText(sorted.map(({ instance }) => instance.id))],
-    [`notify_${name}_uname`, listText(sorted.map(({ node }) => node.name))],
-  ];
 }
 
 /** Agents expect a space for an empty list. */
