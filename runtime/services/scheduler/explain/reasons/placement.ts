@@ -1,5 +1,6 @@
 // Selects, from an assignment's terms, the reasons why an instance is on one node, not on another, or nowhere.
 
+import { flatMap } from "../../../../kernel/objects.ts";
 import { addScores, formatScore, INFINITY } from "../../../../model/values/score.ts";
 import { isHalted } from "../../observe/queries.ts";
 import type { Instance, Node } from "../../observe/state.ts";
@@ -23,7 +24,7 @@ function excludingTerm(assignment: Assignment, node: Node): Term | undefined {
 
   const against = assignment.terms.filter((term) => scoreOn(term, node) < 0);
   const worst = Math.min(...against.map((term) => scoreOn(term, node)));
-  const [plainest] = PLAINEST.flatMap((kind) => against.filter(({ why }) => why.kind === kind));
+  const [plainest] = flatMap(PLAINEST, (kind) => against.filter(({ why }) => why.kind === kind));
   return plainest ?? against.find((term) => scoreOn(term, node) === worst);
 }
 

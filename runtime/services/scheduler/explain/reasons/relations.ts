@@ -1,6 +1,7 @@
 // Reasons that lie in a constraint, or in the order of a group.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { flat, flatMap } from "../../../../kernel/objects.ts";
 import { formatRoughDuration } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import { compareNames } from "../../../../model/values/text.ts";
@@ -71,10 +72,9 @@ export function ticketReason({ ticket, role, origin: { constraint } }: TicketDep
 /** "is on n1", "is to be on n2", "is stopped". */
 function whereText(decisions: Decisions, instances: readonly Instance[], role?: Role): string {
   const hasRole = (other: Role) => !isSpecific(role) || other === role;
-  const now = instances.flatMap(({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
-  const next = instances
-    .map((instance) => assignmentOf(decisions, instance))
-    .flatMap((assignment) => (hasRole(assignment.role) ? (assignment.node ?? []) : []));
+  const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
+  const assignments = instances.map((instance) => assignmentOf(decisions, instance));
+  const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
   if (next.length === 0) return isSpecific(role) ? "is nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
 
   const names = [...new Set(next.map(({ name }) => name))].sort(compareNames);
@@ -97,7 +97,7 @@ export function colocationReason(decisions: Decisions, colocation: Colocation): 
   // A bundle is where its containers are, but only its content has roles.
   const isSeen = ({ service, primitive }: Instance) =>
     service.definition.kind !== "bundle" || primitive.implicit === (isSpecific(role) ? undefined : "container");
-  const place = whereText(decisions, primary.rows.flat().filter(isSeen), role);
+  const place = whereText(decisions, flat(primary.rows).filter(isSeen), role);
   const by = attribute === "#uname" ? "" : `, by ${attribute}`;
   const text = `it ${verb} ${partner}, which ${place}${by} (colocation ${origin.constraint}, ${formatScore(score)})`;
   return cause(score >= 0 ? "colocation" : "anti-colocation", text, { resource: primary.id, score, ...origin });

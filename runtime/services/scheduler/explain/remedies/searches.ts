@@ -1,3 +1,5 @@
+// Runs the remedy searches of one report, with memoization and a shared budget.
+
 import { baseId } from "../../../../model/cib/resources.ts";
 import type { InstanceExplanation, NodeExplanation, Schedule } from "../../result.ts";
 import { excerptsOf } from "./excerpt.ts";
