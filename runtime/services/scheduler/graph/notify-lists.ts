@@ -66,6 +66,7 @@ function availableNodes({ definitions, nodes, links, locations }: Cluster, servi
   return nodes.filter((node) => {
     const owner = links.get(node)?.connection.service;
     const isReserved = owner?.orphan === true || owner?.definition.kind === "bundle";
+    if (isReserved && service.definition.kind === "bundle") return owner === service;
     if (isReserved) return owner === service || preferences.some(({ scores }) => scores.has(node));
     if (service.definition.kind === "bundle" && definitions.properties.symmetric) return true;
     if (exclusive.length > 0 && node.kind !== "guest" && node.presence !== "online") return true;

@@ -64,7 +64,8 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
     for (const fact of instance.active) {
       const connection = cluster.links.get(fact.node)?.connection;
       const isDown = connection?.active.every(({ failed }) => failed !== undefined) === true;
-      if (isDown && !fences.has(fact.node)) add("cut-off", "connection", connection, instance);
+      if (isDown && !fences.has(fact.node) && instance.frozen !== "failed")
+        add("cut-off", "connection", connection, instance);
       else if (connection !== undefined && !isHeldElsewhere(instance, fact.node, fences))
         add("reached", "connection", connection, instance);
     }

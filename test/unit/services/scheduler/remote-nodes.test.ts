@@ -194,3 +194,13 @@ test("the history of a removed resource is kept while its guest is recovered", (
   assert.ok(plan.has("stonith n2"));
   assert.ok(!plan.has("delete gone n1"));
 });
+
+test("without fencing, a failed stop on a remote node still blocks when its connection has failed too", () => {
+  const lines = ["nodes n1", UNFENCED, ...REMOTE, "primitive app", "ran far start n1 0", "ran far monitor n1 1 30"];
+
+  assert.ok(planOf(...lines, "ran app start far 0").has("start far n1"));
+  assert.deepEqual(
+    [...planOf(...lines, "ran app stop far 1").keys()].filter((call) => /^st/.test(call)),
+    [],
+  );
+});
