@@ -97,7 +97,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   scheduler: {
     summary:
-      "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--no-growth]",
+      "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--passes N] [--no-growth]",
     run: async (options) => (await import("./scheduler.ts")).benchScheduler(options),
   },
   takeover: {

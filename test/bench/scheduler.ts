@@ -15,6 +15,8 @@ import { numberOption } from "./options.ts";
 import { scaleCib } from "./scale-cib.ts";
 
 const DEFAULT_ROUNDS = 3;
+/** With more, the result is less noisy, and JIT compilation counts for less. */
+const DEFAULT_PASSES = 4;
 const SHARED = join(dirname(fileURLToPath(import.meta.url)), "../../../shared");
 const CASES = join(SHARED, "data/scheduler/cts");
 /** Generates the large clusters that the limits refer to. If it is missing, a cluster of the same size with other groups and constraints is used. */
@@ -30,7 +32,10 @@ interface Program {
   readonly many: number;
 }
 
-const OURS: Program = { command: [process.execPath, PROGRAM, "simulate"], few: 2, many: 6 };
+function ourProgram(passes: number): Program {
+  return { command: [process.execPath, PROGRAM, "simulate"], few: 2, many: 2 + passes };
+}
+
 /** It compiles nothing at run time, so all its passes take equally long: seconds each. */
 const THEIRS: Program = { command: ["crm_simulate"], few: 1, many: 2 };
 
@@ -99,7 +104,12 @@ async function acceptedCases(directory: string): Promise<number> {
   return readdirSync(directory).length;
 }
 
-async function compareWithTheirs(directory: string, failedNode: string, rounds: number): Promise<void> {
+async function compareWithTheirs(
+  systole: Program,
+  directory: string,
+  failedNode: string,
+  rounds: number,
+): Promise<void> {
   if (spawnSync("crm_simulate", ["--version"]).status !== 0) {
     process.stdout.write("crm_simulate is not installed, so there is nothing to compare with.\n");
     return;
@@ -109,7 +119,7 @@ async function compareWithTheirs(directory: string, failedNode: string, rounds: 
       `${name}: systole to crm_simulate`,
       rounds,
       limit,
-      () => passMs(OURS, path),
+      () => passMs(systole, path),
       () => passMs(THEIRS, path),
     );
     reportComparison({ name, peer: "Pacemaker", ours, theirs, unit: "ms" });
@@ -126,6 +136,7 @@ async function compareWithTheirs(directory: string, failedNode: string, rounds: 
 /** Prints each ratio with its limit. */
 export async function benchScheduler(options: readonly string[]): Promise<void> {
   const rounds = numberOption(options, "runs", DEFAULT_ROUNDS);
+  const systole = ourProgram(numberOption(options, "passes", DEFAULT_PASSES));
   const directory = mkdtempSync(join(tmpdir(), "systole-bench-"));
   try {
     const scale = (nodes: number, resources: number) => {
@@ -138,13 +149,13 @@ export async function benchScheduler(options: readonly string[]): Promise<void> 
     const maker = existsSync(MAKER) ? "the reference maker's" : "this bench's own";
     process.stdout.write(`Large clusters: ${maker}; ${rounds} rounds, each the median of its pairs.\n`);
     const usual = scale(16, 1000);
-    await compareWithTheirs(directory, usual, rounds);
+    await compareWithTheirs(systole, directory, usual, rounds);
     if (options.includes("--no-growth")) return;
     const resources = scale(16, 10_000);
     const nodes = scale(32, 1000);
-    const base = () => passMs(OURS, usual);
-    compare("ten times the resources", rounds, LIMITS.moreResources, () => passMs(OURS, resources), base);
-    compare("twice the nodes", rounds, LIMITS.moreNodes, () => passMs(OURS, nodes), base);
+    const base = () => passMs(systole, usual);
+    compare("ten times the resources", rounds, LIMITS.moreResources, () => passMs(systole, resources), base);
+    compare("twice the nodes", rounds, LIMITS.moreNodes, () => passMs(systole, nodes), base);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
