@@ -47,7 +47,8 @@ interface OpenElement {
   children: Element[] | undefined;
 }
 
-const NO_CHILDREN: readonly Element[] = Object.freeze([]);
+/** Not frozen: V8 iterates slowly in every loop that has met a frozen array. */
+const NO_CHILDREN: readonly Element[] = [];
 const TOO_LARGE_REMEDY = "If the file is really a CIB, split it or raise the limit.";
 
 /** @throws XmlError if the text is not well-formed, has a document type declaration, or exceeds a limit */

@@ -135,11 +135,13 @@ const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scaven
  * - The lower budget.
  * - No pretenuring: all of a plan dies with it, and each change of V8's guess discards the optimised code that allocates there.
  * - No inlined array methods: an inlined `map` returns another kind of array than the built-in one, which deoptimises all that reads it.
+ * - No loop peeling: it compiles the body of each loop twice.
  */
 const NODE_20_FLAGS = [
   "--interrupt-budget=10000",
   "--no-allocation-site-pretenuring",
   "--no-turbo-inline-array-builtins",
+  "--no-turbo-loop-peeling",
 ];
 if (process.versions.node.startsWith("20.")) SINGLE_CIB_FLAGS.push(...NODE_20_FLAGS);
 

@@ -1,6 +1,7 @@
 // `simulate --profile`: schedules each CIB repeatedly, and reports the CPU time.
 //
-// A pass covers everything from the parsed document to the graph, and shares nothing with other passes. XML parsing and output are not timed.
+// A pass covers everything from the parsed document to the graph. Only the checks of unchanged elements for comments, date rules and old syntax are
+// cached between passes, as in a node. XML parsing and output are not timed.
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -4,7 +4,7 @@
 // continues where the last one left off.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/objects.ts";
+import { given, NONE } from "../../kernel/objects.ts";
 import { deriveChores } from "./chores/chores.ts";
 import type { Cluster } from "./compile/cluster.ts";
 import { reportCycles } from "./explain/cycles.ts";
@@ -16,6 +16,7 @@ import { graphOf } from "./graph/graph.ts";
 import { order } from "./order/order.ts";
 import type { Task } from "./order/plan.ts";
 import { place } from "./place/place.ts";
+import { isPromoted } from "./place/rows.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
 import { readCluster } from "./read.ts";
 import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
@@ -69,13 +70,13 @@ function placementsOf(decisions: Decisions, explanation: ClusterExplanation | un
   return decisions.cluster.instances.map((instance) => {
     const { id, active } = instance;
     const { node, role } = assignmentOf(decisions, instance);
-    return {
+    return given({
       resource: id,
-      ...given({ node: node?.name }),
+      node: node?.name,
       role,
       activeOn: active.map((fact) => fact.node.name),
-      ...(active.some((fact) => fact.role === "Promoted") ? { promotedNow: true } : {}),
-      causes: (reasons.get(id) ?? []).map(({ code, text }) => ({ code, text })),
-    };
+      promotedNow: isPromoted(instance) || undefined,
+      causes: reasons.get(id)?.map(({ code, text }) => ({ code, text })) ?? NONE,
+    });
   });
 }

@@ -12,5 +12,5 @@ import { upkeep } from "./upkeep.ts";
 
 export function deriveChores(cluster: Cluster, placement: Placement, steps: Steps): Chore[] {
   const outlook = outlookOf(cluster, placement, steps);
-  return [...upkeep(outlook), ...probes(outlook), ...recurring(outlook), ...notifications(outlook)];
+  return upkeep(outlook).concat(probes(outlook), recurring(outlook), notifications(outlook));
 }

@@ -19,7 +19,8 @@ const MOMENTS: readonly { verb: Verb; phase: "pre" | "post"; after: "nothing" | 
 ];
 
 export function notifications(outlook: Outlook): Chore[] {
-  return outlook.cluster.services.flatMap((service) => {
+  const notifying = outlook.cluster.services.filter(({ pool }) => pool?.notify);
+  return notifying.flatMap((service) => {
     const audience = audienceOf(service);
     const verbs = new Set(announcedSteps(outlook.steps, audience).map(({ operation }) => operation));
 

@@ -1,6 +1,5 @@
 // Probes: a resource is looked for once on each node where its state is unknown and where it could run.
 
-import { flatMap } from "../../../kernel/objects.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import type { Instance, Node, Row } from "../observe/state.ts";
 import { unprobed } from "../steps/unprobed.ts";
@@ -11,10 +10,14 @@ export function probes(outlook: Outlook): Chore[] {
   const { cluster } = outlook;
   const nodes = cluster.nodes.filter((node) => isProbed(outlook, node));
 
-  return flatMap(unprobed(cluster, nodes), ({ copies, node }): Chore[] => {
-    const instance = copyFor(outlook, copies, node);
-    return instance !== undefined && hasAddress(outlook, instance) ? [{ kind: "probe", instance, node }] : [];
-  });
+  const chores: Chore[] = [];
+  for (const unknown of unprobed(cluster, nodes)) {
+    for (const node of unknown.nodes) {
+      const instance = copyFor(outlook, unknown.copies, node);
+      if (instance !== undefined && hasAddress(outlook, instance)) chores.push({ kind: "probe", instance, node });
+    }
+  }
+  return chores;
 }
 
 function isProbed({ cluster, steps, reachable, lasting }: Outlook, node: Node): boolean {

@@ -37,7 +37,7 @@ function directEdges(edges: readonly Edge[], inputs: Inputs): readonly Edge[] {
     firsts?.add(input.first);
     direct.push(input);
   }
-  return direct;
+  return direct.length === edges.length && direct.every((edge, index) => edge === edges[index]) ? edges : direct;
 }
 
 function waitsFor(edges: readonly Edge[], task: Task): boolean {
@@ -49,5 +49,7 @@ function waitsFor(edges: readonly Edge[], task: Task): boolean {
 function bypass(edge: Edge, barrierInputs: readonly Edge[]): Edge | undefined {
   if (barrierInputs.length > 1) return edge;
   const input = barrierInputs[0];
-  return input === undefined || edge.rule === "phase" ? input : { ...edge, first: input.first };
+  return input === undefined || edge.rule === "phase"
+    ? input
+    : { first: input.first, rule: edge.rule, ordering: edge.ordering };
 }

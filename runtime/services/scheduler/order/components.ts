@@ -12,49 +12,49 @@ interface Visit {
   /** The lowest position that it reaches. */
   lowest: number;
   nextEdge: number;
+  caller: Visit | undefined;
 }
 
 /** Each component comes after those that it waits for. Edges from outside `tasks` are ignored. */
 export function componentsOf(tasks: readonly Task[], inputs: Inputs): readonly (readonly Task[])[] {
   const visits = new Map<Task, Visit>();
   for (const task of tasks) {
-    visits.set(task, { task, edges: inputs.get(task) ?? NONE, state: "new", position: 0, lowest: 0, nextEdge: 0 });
+    const edges = inputs.get(task) ?? NONE;
+    visits.set(task, { task, edges, state: "new", position: 0, lowest: 0, nextEdge: 0, caller: undefined });
   }
 
   const components: Task[][] = [];
-  const open: Visit[] = [];
-  const path: Visit[] = [];
-
-  const enter = (visit: Visit) => {
-    visit.state = "open";
-    visit.position = open.length;
-    visit.lowest = open.length;
-    open.push(visit);
-    path.push(visit);
-  };
-
-  const leave = (visit: Visit) => {
-    path.pop();
-    const caller = path.at(-1);
-    if (caller !== undefined) caller.lowest = Math.min(caller.lowest, visit.lowest);
-    if (visit.lowest < visit.position) return;
-
-    const members = open.splice(visit.position);
-    for (const member of members) member.state = "done";
-    components.push(members.map((member) => member.task));
-  };
-
-  const advance = (visit: Visit) => {
-    const edge = visit.edges[visit.nextEdge++];
-    const input = edge && visits.get(edge.first);
-    if (edge === undefined) leave(visit);
-    else if (input?.state === "new") enter(input);
-    else if (input?.state === "open") visit.lowest = Math.min(visit.lowest, input.position);
-  };
-
-  for (const root of visits.values()) {
-    if (root.state === "new") enter(root);
-    for (let visit = path.at(-1); visit !== undefined; visit = path.at(-1)) advance(visit);
-  }
+  for (const root of visits.values()) if (root.state === "new") search(root, visits, components);
   return components;
+}
+
+function search(root: Visit, visits: ReadonlyMap<Task, Visit>, components: Task[][]): void {
+  const open = [root];
+  root.state = "open";
+
+  for (let visit: Visit | undefined = root; visit !== undefined; ) {
+    if (visit.nextEdge === visit.edges.length) {
+      if (visit.lowest === visit.position) components.push(open.splice(visit.position).map(close));
+      else if (visit.caller !== undefined) visit.caller.lowest = Math.min(visit.caller.lowest, visit.lowest);
+      visit = visit.caller;
+      continue;
+    }
+
+    const edge: Edge | undefined = visit.edges[visit.nextEdge++];
+    const input: Visit | undefined = edge && visits.get(edge.first);
+    if (input?.state === "open") visit.lowest = Math.min(visit.lowest, input.position);
+    if (input?.state !== "new") continue;
+
+    input.state = "open";
+    input.caller = visit;
+    input.position = open.length;
+    input.lowest = open.length;
+    open.push(input);
+    visit = input;
+  }
+}
+
+function close(visit: Visit): Task {
+  visit.state = "done";
+  return visit.task;
 }

@@ -23,12 +23,14 @@ export class Draft {
 
   /** Makes each of `later` wait for each of `earlier`. One of the two lists should be short. */
   link(earlier: readonly Task[], later: readonly Task[], rule: Rule, ordering?: Ordering): void {
-    if (earlier.length === 0) return;
+    if (earlier.length === 0 || later.length === 0) return;
 
+    const added = earlier.map((first): Edge => ({ first, rule, ordering }));
     for (const task of later) {
-      const edges = this.inputs.get(task) ?? [];
-      for (const first of earlier) if (first !== task) edges.push({ first, rule, ordering });
-      if (edges.length > 0) this.inputs.set(task, edges);
+      const edges = earlier.includes(task) ? added.filter(({ first }) => first !== task) : added;
+      const known = this.inputs.get(task);
+      if (known !== undefined) for (const edge of edges) known.push(edge);
+      else if (edges.length > 0) this.inputs.set(task, edges.slice());
     }
   }
 

@@ -1,5 +1,6 @@
 // The ordering stage: derives what each step and chore waits for. The rules are listed in rules.ts.
 
+import { flat } from "../../../kernel/objects.ts";
 import type { Chore } from "../chores/chore.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Steps } from "../steps/step.ts";
@@ -15,14 +16,14 @@ import { orderLifecycles } from "./lifecycle.ts";
 import { orderMigrations } from "./migrations.ts";
 import { orderCapacity, orderShutdowns } from "./nodes.ts";
 import { Phases } from "./phases.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, Task } from "./plan.ts";
 import { orderPrecedences, precedencesOf } from "./precedences.ts";
 import { orderProbes } from "./probes.ts";
 import { Scopes } from "./scopes.ts";
 
 export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]): Plan {
   const agenda = new Agenda(cluster, steps, chores);
-  const draft = new Draft([...agenda.nodeSteps, ...agenda.roleSteps, ...chores]);
+  const draft = new Draft(flat<Task>([agenda.nodeSteps, agenda.roleSteps, chores]));
   if (draft.tasks.length <= 1) return { tasks: draft.tasks, inputs: draft.inputs, omitted: [], cyclic: [] };
 
   const scopes = new Scopes(cluster);

@@ -3,7 +3,7 @@
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { sharedFactOn } from "../observe/queries.ts";
-import type { Instance, Node } from "../observe/state.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
 import { type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import { concernsContent, isInterleaved, isPairing } from "./bond-roles.ts";
@@ -76,9 +76,9 @@ export function contentBans(board: Board, content: Instance, host: Node): Term[]
 
 export function placementProblems(board: Board): Problem[] {
   const { assignments, tolerated } = board;
-  const mispaired = new Set(
-    [...assignments.values()].flatMap(({ why }) => (why.kind === "mispaired" ? why.service : [])),
-  );
+  const mispaired = new Set<Service>();
+  for (const { why } of assignments.values()) if (why.kind === "mispaired") mispaired.add(why.service);
+
   return [
     ...[...mispaired].map(({ id }) => mispairing(id)),
     ...[...tolerated].map(toleration),
@@ -101,7 +101,8 @@ function unheardLocations(board: Board): Problem[] {
   const { cluster, bonds, standing } = board;
   const isLocated = ({ dependent }: Bond) => standing.terms.get(dependent)?.some(({ why }) => why.kind === "location");
 
-  return cluster.services.flatMap((service) => {
+  const bundles = cluster.services.filter(({ definition }) => definition.kind === "bundle");
+  return bundles.flatMap((service) => {
     const bond = bonds.byPrimary
       .get(service)
       ?.find((bond) => bond.influence && isUnheard(board, bond) && isLocated(bond));

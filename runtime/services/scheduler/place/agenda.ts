@@ -1,6 +1,6 @@
 // The order of placement: connections first, then by priority, and every primary before its dependents.
 
-import { flat, flatMap } from "../../../kernel/objects.ts";
+import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
@@ -8,7 +8,7 @@ import type { Bond } from "./bonds.ts";
 import { compareCapacity } from "./capacity.ts";
 import { compareText, ranked } from "./lists.ts";
 import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
-import { currentNodeOf, leadOf, type Party } from "./rows.ts";
+import { currentNodeOf, leadsOf, type Party } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
@@ -48,18 +48,24 @@ function partiesOf(service: Service): readonly Party[] {
 }
 
 function itemsFor({ bonds }: Board, party: Party): Item[] {
-  const members = "row" in party ? [] : flatMap(party.rows, (row) => row.instances);
-  const needs = flatMap([party, ...members], (member) => bonds.byDependent.get(member) ?? []).filter(
-    ({ primary }) => !("row" in primary) || primary.service !== party,
-  );
+  const isInstance = "row" in party;
+  const needs = isInstance ? (bonds.byDependent.get(party) ?? NONE) : outerBondsOf(bonds, party);
 
-  const consultation: Item[] = "row" in party ? [{ kind: "consult", instance: party }] : [];
-  return [
-    ...flatMap(needs, (bond) => (isMandatory(bond.score) ? itemsForBond(bond) : [])),
-    ...consultation,
-    ...flatMap(needs, (bond) => (isMandatory(bond.score) ? [] : itemsForBond(bond))),
-    { kind: "decide", party },
-  ];
+  const items: Item[] = [];
+  for (const bond of needs) if (isMandatory(bond.score)) items.push(...itemsForBond(bond));
+  if (isInstance) items.push({ kind: "consult", instance: party });
+  for (const bond of needs) if (!isMandatory(bond.score)) items.push(...itemsForBond(bond));
+  items.push({ kind: "decide", party });
+  return items;
+}
+
+/** The bonds of a pool and of its instances, except those among them. */
+function outerBondsOf({ byDependent }: Board["bonds"], pool: Service): Bond[] {
+  const bonds = flatMap(
+    [pool, ...flatMap(pool.rows, (row) => row.instances)],
+    (party) => byDependent.get(party) ?? NONE,
+  );
+  return bonds.filter(({ primary }) => !("row" in primary) || primary.service !== pool);
 }
 
 function itemsForBond(bond: Bond): Item[] {
@@ -124,7 +130,7 @@ function claimOf(board: Board, service: Service, nodes: readonly Node[]): Claim 
   for (const bond of memberBonds) advise(board, sheet, preferenceTerm(board, bond, 1));
   addPrimaries(board, sheet, party);
 
-  const running = service.rows.flatMap((row) => leadOf(row) ?? []).find(({ active }) => active.length > 0);
+  const running = leadsOf(service.rows).find(({ active }) => active.length > 0);
   const node = running && currentNodeOf(running);
 
   const scores = nodes.map((node) => totalOn(sheet, node));

@@ -85,12 +85,14 @@ function implicitBond(kind: "group" | "host", dependent: Instance, primary: Inst
 function rowBonds(service: Service, row: Row, isSplit: boolean): Bond[] {
   const { instances } = row;
   if (groupOf(service)?.colocated === true) {
-    return instances.flatMap((member, index) => {
-      const previous = instances[index - 1];
-      return previous === undefined || (isSplit && member.active.length > 0)
-        ? []
-        : [implicitBond("group", member, previous)];
-    });
+    const bonds: Bond[] = [];
+    let previous: Instance | undefined;
+    for (const member of instances) {
+      if (previous !== undefined && !(isSplit && member.active.length > 0))
+        bonds.push(implicitBond("group", member, previous));
+      previous = member;
+    }
+    return bonds;
   }
 
   const container = leadOf(row);

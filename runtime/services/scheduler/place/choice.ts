@@ -79,7 +79,7 @@ function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {
 }
 
 /** A comparison is positive if the left node is better. */
-type TieRules = readonly (readonly [TieRule, (left: Node, right: Node) => number])[];
+type TieRules = readonly { readonly name: TieRule; readonly compare: (left: Node, right: Node) => number }[];
 
 function tieRules(board: Board, instance: Instance, score: number, preferred?: Node, roomiest?: Node): TieRules {
   const strategy = board.cluster.definitions.properties.placement;
@@ -91,30 +91,32 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
   const rests = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
 
   return [
-    preferred === undefined ? ["capacity", favour(roomiest)] : ["current", favour(preferred)],
-    ["current", favour(rests ? current : undefined)],
-    ["capacity", (left, right) => (strategy === "balanced" ? compareCapacity(board, left, right) : 0)],
-    ["load", (left, right) => (strategy === "minimal" ? 0 : loadOf(right) - loadOf(left))],
-    ["current", favour(strategy === "minimal" ? undefined : current)],
-    ["name", (left, right) => compareText(right.name.toLowerCase(), left.name.toLowerCase())],
+    { name: preferred === undefined ? "capacity" : "current", compare: favour(preferred ?? roomiest) },
+    { name: "current", compare: favour(rests ? current : undefined) },
+    { name: "capacity", compare: (left, right) => (strategy === "balanced" ? compareCapacity(board, left, right) : 0) },
+    { name: "load", compare: (left, right) => (strategy === "minimal" ? 0 : loadOf(right) - loadOf(left)) },
+    { name: "current", compare: favour(strategy === "minimal" ? undefined : current) },
+    { name: "name", compare: (left, right) => compareText(right.name.toLowerCase(), left.name.toLowerCase()) },
   ];
 }
 
 /** Comparisons of capacity are not transitive, so the order of the matches counts: all nodes play a knockout by name. */
 function breakTie(nodes: readonly Node[], tied: readonly Node[], rules: TieRules): Pick<Assignment, "node" | "why"> {
-  const contenders = new Map(tied.map((node) => [node.index, node]));
+  const contenders = new Array<Node | undefined>(nodes.length);
+  for (const node of tied) contenders[node.index] = node;
+
   let why: Source = { kind: "best-score" };
 
   const winnerOf = (from: number, to: number): Node | undefined => {
-    if (to - from === 1) return contenders.get(from);
+    if (to - from === 1) return contenders[from];
     const middle = from + Math.floor((to - from) / 2);
     const left = winnerOf(from, middle);
     const right = winnerOf(middle, to);
     if (left === undefined || right === undefined) return left ?? right;
 
-    const [rule = "name", compare] = rules.find(([, compare]) => compare(left, right) !== 0) ?? [];
-    const leftWins = (compare?.(left, right) ?? 1) > 0;
-    why = { kind: "tie", rule, rival: leftWins ? right : left };
+    const rule = rules.find(({ compare }) => compare(left, right) !== 0);
+    const leftWins = (rule?.compare(left, right) ?? 1) > 0;
+    why = { kind: "tie", rule: rule?.name ?? "name", rival: leftWins ? right : left };
     return leftWins ? left : right;
   };
 
@@ -124,7 +126,7 @@ function breakTie(nodes: readonly Node[], tied: readonly Node[], rules: TieRules
 
 /** The winner, and the nodes that beat it, directly or not. None of them is the best, so an instance stays as it is. */
 function cycleWith(winner: Node | undefined, tied: readonly Node[], rules: TieRules): ReadonlySet<Node> {
-  const beats = (left: Node, right: Node) => (rules.map(([, compare]) => compare(left, right)).find(Boolean) ?? 0) > 0;
+  const beats = (left: Node, right: Node) => (rules.map(({ compare }) => compare(left, right)).find(Boolean) ?? 0) > 0;
 
   const cycle = new Set(tied.filter((node) => node === winner));
   for (const node of cycle) for (const other of tied) if (!cycle.has(other) && beats(other, node)) cycle.add(other);

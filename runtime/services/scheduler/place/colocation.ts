@@ -16,10 +16,10 @@ import { add, isMandatory, type Sheet, termOf } from "./terms.ts";
 export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
   if (isVoid(bond)) return undefined;
 
+  // Only advice depends on the order in which it is given.
+  const rows = isMandatory(bond.score) ? bond.primaryRows : ranked(bond.primaryRows, (row) => [-turnOf(board, row[0])]);
   const nodes: Node[] = [];
-  for (const instances of bond.primaryRows.toSorted(
-    (left, right) => turnOf(board, left[0]) - turnOf(board, right[0]),
-  )) {
+  for (const instances of rows) {
     const first = instances[0];
     if (first === undefined) continue;
 
@@ -35,11 +35,13 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     const node = nodeOf(board, lead);
     if (node === undefined || isLost(lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
-    if (!inBundle && bond.score >= INFINITY && instances.some((member) => isElsewhere(board, member, node, bond)))
-      continue;
-    nodes.push(node);
+    if (inBundle || bond.score < INFINITY || isWholeOn(board, instances, node, bond)) nodes.push(node);
   }
   return nodes;
+}
+
+function isWholeOn(board: Board, members: readonly Instance[], node: Node, bond: Bond): boolean {
+  return members.length === 1 || !members.some((member) => isElsewhere(board, member, node, bond));
 }
 
 function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {
@@ -55,6 +57,8 @@ function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): bo
  */
 function isLost(instance: Instance, { dependent, score, primaryRole }: Bond): boolean {
   const { active, service, row, frozen } = instance;
+  if (frozen === undefined) return false;
+
   const leadsGroup = service.definition.kind === "group" && row.instances[0] === instance;
   if (score < 0 || primaryRole === "Unpromoted" || (service.pool === undefined && !leadsGroup)) return false;
 

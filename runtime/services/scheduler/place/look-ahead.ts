@@ -18,7 +18,7 @@ const MAX_LOOSE_BONDS = 64;
 /** The bonds whose dependents have a say. Without influence, they have one only in where a stopped primary starts. */
 export function influencesOn(board: Board, primary: Party): readonly Bond[] {
   const bonds = bondsAt(board.bonds.byPrimary, primary);
-  if (bonds.every(({ influence }) => influence)) return bonds;
+  if (bonds.length === 0 || bonds.every(({ influence }) => influence)) return bonds;
 
   const isStopped = ({ active }: Instance) => active.length === 0;
   return bonds.filter(
@@ -81,7 +81,8 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
     add(sheet, term);
     if (bond.adopted) continue;
 
-    for (const next of influencesOn(board, dependent).toReversed()) {
+    const followers = influencesOn(board, dependent);
+    for (const next of followers.length > 1 ? followers.toReversed() : followers) {
       if (next.score < INFINITY) looseBonds += 1;
       if (next.score < INFINITY && looseBonds > MAX_LOOSE_BONDS) continue;
 

@@ -10,7 +10,7 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, leadOf } from "./rows.ts";
+import { currentNodeOf, hasFailed, leadOf, leadsOf } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
@@ -27,7 +27,7 @@ interface Spread {
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
   const spread: Spread = { board, service, perNode, counts: nodes.map(() => 0), vacancies: size };
-  const leads = service.rows.flatMap((row) => leadOf(row) ?? []);
+  const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
 
   const usable = nodes.filter((node) => isUsable(spread, node));

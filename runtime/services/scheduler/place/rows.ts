@@ -11,7 +11,11 @@ export function serviceOf(party: Party): Service {
 
 /** The instance that chooses the row's node: a replica's container, or the first member. */
 export function leadOf({ instances }: Row): Instance | undefined {
-  return instances.find(({ primitive }) => primitive.implicit === "container") ?? instances[0];
+  return instances[0]?.primitive.implicit === "address" ? instances[1] : instances[0];
+}
+
+export function leadsOf(rows: readonly Row[]): Instance[] {
+  return rows.map(leadOf).filter((lead) => lead !== undefined);
 }
 
 /** The configured instances, without those that a bundle implies. Only they are promoted. */

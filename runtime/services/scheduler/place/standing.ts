@@ -7,7 +7,7 @@ import type { Cluster, Location, Subject, TicketDependency } from "../compile/cl
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
-import { currentNodeOf, isContent, leadOf, type Party } from "./rows.ts";
+import { currentNodeOf, isContent, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -54,7 +54,7 @@ function locatedBy({ service, definition, whole, rows }: Subject): readonly Part
 }
 
 function locatedIn(service: Service): readonly Party[] {
-  const instances = service.rows.flatMap((row) => (isColocated(service) ? (leadOf(row) ?? []) : row.instances));
+  const instances = isColocated(service) ? leadsOf(service.rows) : flatMap(service.rows, (row) => row.instances);
   return service.pool === undefined ? instances : [service, ...instances];
 }
 
@@ -66,7 +66,7 @@ function isColocated({ definition }: Service): boolean {
 function addForPromotion(terms: Terms, { service, whole, rows }: Subject, term: Term): void {
   if (service.pool?.promotable !== true) return;
   const covered = whole ? service.rows : rows.flatMap(([first]) => first?.row ?? []);
-  for (const lead of covered.flatMap((row) => leadOf(row) ?? [])) append(terms, lead, term);
+  for (const lead of leadsOf(covered)) append(terms, lead, term);
 }
 
 function isWithheld({ ticket }: TicketDependency): boolean {

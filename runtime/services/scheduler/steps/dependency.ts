@@ -49,5 +49,6 @@ export function between(
 }
 
 export function restrict(rows: Rows, keeps: (instance: Instance) => boolean): Rows {
+  if (rows.every((row) => row.length > 0 && row.every(keeps))) return rows;
   return rows.map((row) => row.filter(keeps)).filter((row) => row.length > 0);
 }

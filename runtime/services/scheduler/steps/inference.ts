@@ -44,7 +44,7 @@ export function infer(seeds: readonly Finding[], dependencies: readonly Dependen
   for (const { instance, claim, premise } of seeds) inference.add(instance, claim, premise);
   for (const dependency of dependencies) inference.watch(dependency);
   inference.run();
-  return inference.claims;
+  return (instance, claim) => inference.claims(instance, claim);
 }
 
 class Inference {
@@ -58,7 +58,9 @@ class Inference {
     this.#goals = goals;
   }
 
-  readonly claims: Claims = (instance, claim) => this.#known.get(instance)?.get(claim);
+  claims(instance: Instance, claim: Claim): Premise | undefined {
+    return this.#known.get(instance)?.get(claim);
+  }
 
   add(instance: Instance, claim: Claim, premise: Premise): void {
     if (this.claims(instance, claim) !== undefined || !admits(this.#goals(instance), claim)) return;

@@ -114,6 +114,8 @@ function awaitedRows(event: Event): Rows {
   const rows = rowsOf(event);
   if (goesDown(event)) return restrict(rows, ({ active }) => active.length > 0);
 
+  if (event.subject.service.definition.kind !== "bundle") return rows;
+
   return rows.map((row) => {
     const container = row.find(({ primitive }) => primitive.implicit === "container");
     return container === undefined ? row : [container];

@@ -4,10 +4,10 @@ import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 
-/** One probe on the node would answer for all of `copies`. */
+/** One probe on each of the nodes would answer for all of `copies`. */
 interface Unknown {
   readonly copies: readonly Instance[];
-  readonly node: Node;
+  readonly nodes: readonly Node[];
 }
 
 export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
@@ -27,8 +27,8 @@ export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
 
       const known = knownNodes(cluster, copies);
       const serviceLimits = limits.get(service) ?? NONE;
-      for (const node of nodes)
-        if (!known[node.index] && couldRunOn(cluster, instance, node, serviceLimits)) unknowns.push({ copies, node });
+      const open = nodes.filter((node) => !known[node.index] && couldRunOn(cluster, instance, node, serviceLimits));
+      if (open.length > 0) unknowns.push({ copies, nodes: open });
     }
   }
   return unknowns;
@@ -54,7 +54,7 @@ function knownNodes({ nodes }: Cluster, copies: readonly Instance[]): readonly b
 
 function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: readonly Location[]): boolean {
   const { primitive, service, row } = instance;
-  const link = cluster.links.get(node);
+  const link = node.kind === "member" ? undefined : cluster.links.get(node);
   if (service.definition.kind === "bundle" && primitive.implicit === undefined) return link?.connection.row === row;
   if (link?.connection.service.definition.kind === "bundle") return false;
 

@@ -1,6 +1,6 @@
 // Checks that a plan breaks no mandatory constraint, and no node's capacity.
 
-import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Colocation, Event, Ordering } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
@@ -95,12 +95,12 @@ function staysBeside(course: Course, colocation: Colocation, unit: Unit, change:
 }
 
 function changesIn(course: Course, { subject, verb }: Event): Change[] {
-  const units = course.unitsIn(subject, verb === "promote" || verb === "demote");
-  return flatMap(units, ({ changes }) =>
-    changes.length === 0 || changes.some(({ operation }) => operation === "migrate_from")
-      ? NONE
-      : changes.filter(({ operation }) => operation === verb),
-  );
+  const found: Change[] = [];
+  for (const { changes } of course.unitsIn(subject, verb === "promote" || verb === "demote")) {
+    if (changes.length === 0 || changes.some(({ operation }) => operation === "migrate_from")) continue;
+    for (const change of changes) if (change.operation === verb) found.push(change);
+  }
+  return found;
 }
 
 export function* brokenOrderings(course: Course): Iterable<Objection> {
@@ -108,9 +108,12 @@ export function* brokenOrderings(course: Course): Iterable<Objection> {
     if (ordering.kind !== "mandatory") continue;
 
     const changes = changesIn(course, ordering.then);
-    const tests =
-      changes.length === 0 ? [] : ordering.first.map((event) => ({ event, isMet: testOf(course, ordering, event) }));
+    if (changes.length === 0) continue;
+
+    const tests = ordering.first.map((event) => ({ event, isMet: testOf(course, ordering, event) }));
     for (const change of changes) {
+      if (tests.every(({ isMet }) => isMet(change))) continue;
+
       const unmet = tests.filter(({ isMet }) => !isMet(change));
       const event = unmet[0]?.event;
       if (event === undefined || (ordering.minimum !== undefined && unmet.length < ordering.first.length)) continue;
