@@ -1,8 +1,8 @@
 // The classes of differences from the release's plan. Each is a test of both plans, so that no seed is excused by name.
 
 import type { Cluster, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
-import type { Node } from "../../../runtime/services/scheduler/observe/state.ts";
 import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";
+import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { verify } from "../../../runtime/services/scheduler/verify/verify.ts";
 import { isEquivalent, type PlanDifferences } from "../../plan-equivalence.ts";
 import type { Outcome } from "./outcome.ts";
@@ -95,14 +95,15 @@ function breaksOrder({ cluster, ours, theirs }: Comparison): boolean {
 }
 
 /** The release acts on a remote node before it has recovered the connection, or migrates into a guest before it stops that. */
-function usesDoomedConnection({ cluster, missing, extra, unordered }: Comparison): boolean {
-  const isUsed = ({ name, presence }: Node) =>
-    unordered.some(
-      (wait) =>
-        wait.includes(` on ${name} before stop ${name} `) &&
-        (presence === "offline" || wait.startsWith("migrate_from")),
-    );
-  return missing.length + extra.length === 0 && cluster.nodes.some(isUsed);
+function usesDoomedConnection({ cluster, theirs }: Comparison): boolean {
+  const precedence = new Precedence(theirs.graph.synapses);
+
+  return theirs.changes.some(({ id, operation, node }) => {
+    const connection = cluster.links.get(node)?.connection;
+    const start = theirs.changes.find((change) => change.unit.id === connection?.id && change.operation === "start");
+    if (start !== undefined && precedence.precedes(start.id, id)) return false;
+    return node.kind === "remote" ? node.presence === "offline" : start !== undefined && operation === "migrate_from";
+  });
 }
 
 /** At least the same services run in the end, and no more are interrupted. */

@@ -64,13 +64,20 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
     for (const fact of instance.active) {
       const connection = cluster.links.get(fact.node)?.connection;
       const isDown = connection?.active.every(({ failed }) => failed !== undefined) === true;
-      if (isDown && !fences.has(fact.node) && instance.frozen !== "failed")
+      if (isDown && !fences.has(fact.node) && needsConnection(cluster, instance, fact.node))
         add("cut-off", "connection", connection, instance);
       else if (connection !== undefined && !isHeldElsewhere(instance, fact.node, fences))
         add("reached", "connection", connection, instance);
     }
   }
   return found;
+}
+
+/** What a failure has blocked is no reason to reconnect, but does not prevent that for others on its node. */
+function needsConnection({ instances }: Cluster, instance: Instance, node: Node): boolean {
+  const isRecoverable = ({ frozen, active }: Instance) =>
+    frozen !== "failed" && active.some((fact) => fact.node === node);
+  return isRecoverable(instance) || instances.some(isRecoverable);
 }
 
 /** Only its copy on another node cannot be stopped, which is no reason to keep this node connected. */

@@ -198,7 +198,7 @@ test("the history of a removed resource is kept while its guest is recovered", (
 test("without fencing, a failed stop on a remote node still blocks when its connection has failed too", () => {
   const lines = ["nodes n1", UNFENCED, ...REMOTE, "primitive app", "ran far start n1 0", "ran far monitor n1 1 30"];
 
-  assert.ok(planOf(...lines, "ran app start far 0").has("start far n1"));
+  assert.ok(planOf(...lines, "ran app stop far 1", "primitive web", "ran web start far 0").has("start far n1"));
   assert.deepEqual(
     [...planOf(...lines, "ran app stop far 1").keys()].filter((call) => /^st/.test(call)),
     [],
