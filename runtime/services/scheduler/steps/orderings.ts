@@ -74,7 +74,7 @@ function interleaved(situation: Situation, whole: Dependency, then: Event, isSym
   return flatMap(rowsOf(then), (row): Dependency[] => {
     const first = peers.get(machineOf(situation, row)) ?? [];
     const local = { ...whole, first, dependents: row };
-    if (!isSymmetrical) return first.length === 0 ? [] : [local];
+    if (!isSymmetrical) return [first.length === 0 ? { ...whole, dependents: row } : local];
 
     // A copy that lacks the peer for its promotion does not run at all, so no primary outlasts its peer.
     if (first.length === 0 && then.verb === "promote") return [{ ...local, thenVerb: "start" }];

@@ -32,8 +32,8 @@ export type Premise =
   | { readonly kind: "unfinished-migration"; readonly instance: Instance; readonly migration: Migration }
   /** The partition has no quorum; fencing is enabled without a device; fencing is disabled; no resource is managed. */
   | { readonly kind: "no-quorum" | "no-fence-device" | "fencing-disabled" | "nothing-managed" }
-  /** The node is offline or still joining; it has asked to shut down. */
-  | { readonly kind: "unreachable" | "leaving"; readonly node: Node }
+  /** The node is offline or still joining; it has asked to shut down; what cannot leave it holds its capacity. */
+  | { readonly kind: "unreachable" | "leaving" | "full"; readonly node: Node }
   | { readonly kind: "distrust"; readonly node: Node; readonly distrust: Distrust }
   /** The remote node's connection can run nowhere, while resources are or may be active behind it. */
   | { readonly kind: "connection-unplaced"; readonly node: Node; readonly instance: Instance }

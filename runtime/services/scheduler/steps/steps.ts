@@ -7,12 +7,14 @@ import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import type { Placement } from "../place/placement.ts";
+import { overbookings } from "./capacity.ts";
 import { dependenciesOf } from "./dependencies.ts";
 import { type Fences, fencesOf } from "./fencing.ts";
 import { goalsOf, isStuck } from "./goal.ts";
 import { infer } from "./inference.ts";
 import { pathAlong, pathOf } from "./path.ts";
 import { seedsOf } from "./seeds.ts";
+import type { Situation } from "./situation.ts";
 import type { NodeStep, Path, Premise, Steps } from "./step.ts";
 import { unfencingsOf } from "./unfencing.ts";
 
@@ -27,10 +29,24 @@ export function deriveSteps(cluster: Cluster, placement: Placement): Steps {
 
   const unfencings = unfencingsOf(cluster, goals, fences);
   const situation = { cluster, goals, fences, unfencings };
-  const claims = infer(seedsOf(situation), dependenciesOf(situation), goals);
-  const paths = cluster.instances.map((instance) => pathOf(goals(instance), claims, fences));
+  const paths = pathsIn(situation, placement);
 
   return { paths, nodeSteps: [...unfencings.values(), ...fences.values(), ...shutdowns(cluster, paths, fences)] };
+}
+
+/** Each further round blocks another start, so the loop ends. */
+function pathsIn(situation: Situation, placement: Placement): Path[] {
+  const { cluster, goals, fences } = situation;
+  const dependencies = dependenciesOf(situation);
+
+  for (let seeds = seedsOf(situation); ; ) {
+    const claims = infer(seeds, dependencies, goals);
+    const paths = cluster.instances.map((instance) => pathOf(goals(instance), claims, fences));
+
+    const added = overbookings(cluster, placement, paths).filter(({ instance, claim }) => !claims(instance, claim));
+    if (added.length === 0) return paths;
+    seeds = seeds.concat(added);
+  }
 }
 
 /** A member may leave once everything that the cluster manages there has stopped. */

@@ -34,6 +34,7 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     case "unfenceable":
     case "unreachable":
     case "unprobed":
+    case "full":
       return `${premise.kind} node ${premise.node.name}`;
     case "unfencing":
       return `unfencing of ${premise.node.name}`;

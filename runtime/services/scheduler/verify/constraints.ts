@@ -130,7 +130,9 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
   const { subject, verb } = event;
   const pools = [subject.service.pool, then.subject.service.pool];
   const isLocal = !pools.includes(undefined) && pools.some((pool) => pool?.interleave);
-  const awaited = minimum === undefined ? changesIn(course, event) : [];
+  // A member cannot wait for its own group.
+  const isOwnGroup = subject.whole && !then.subject.whole && subject.service === then.subject.service;
+  const awaited = minimum === undefined && !isOwnGroup ? changesIn(course, event) : [];
   const isAwaited = (first: Change, change: Change) =>
     first !== change &&
     (!isLocal || machineOf(course, first.unit, first.node) === machineOf(course, change.unit, change.node));

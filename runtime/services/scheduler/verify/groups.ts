@@ -2,7 +2,7 @@
 
 import { groupOf } from "../compile/accidents.ts";
 import type { Group } from "../define/definitions.ts";
-import type { Change, Course, Unit } from "./course.ts";
+import { type Change, type Course, isArrival, type Unit } from "./course.ts";
 import type { Objection } from "./objection.ts";
 
 export function* brokenGroups(course: Course): Iterable<Objection> {
@@ -29,7 +29,8 @@ function faultOf({ precedence }: Course, group: Group, previous: Unit, change: C
   if (operation !== "start") return undefined;
 
   // A member that restarts in place splits the group no further. Without an order, it may be the first to start.
-  const isApart = !previous.after.has(node) && !unit.before.has(node) && (group.ordered || previous.after.size > 0);
+  const isApart =
+    !previous.after.has(node) && !unit.before.has(node) && (group.ordered || previous.changes.some(isArrival));
   if (group.colocated && isApart) return `it must be with ${previous.id} (group ${group.id})`;
 
   const isLate = (first: Change) =>

@@ -44,6 +44,8 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
   pending: (_, { instance }) => cause("start-pending", "its start is still pending", { resource: instance.id }),
   "multiple-active": ({ cluster }, { instance }) => multipleActiveReason(cluster, instance),
   "unfinished-migration": (_, { instance, migration }) => migrationReason(instance, migration),
+  full: (_, { node }) =>
+    cause("utilization", `${node.name} has too little capacity, because a resource there cannot be stopped`, { node }),
   unprobed: ({ cluster }, { node }) => {
     const text = `it may run on ${node.name} already, and cannot be probed there now`;
     return cause("probe-impossible", text, { node, because: [unavailableReason(cluster, node, "pending")] });

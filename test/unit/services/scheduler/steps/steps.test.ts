@@ -272,3 +272,25 @@ test("in a cycle of colocations, a clone does not start without its primary", ()
 
   assert.deepEqual(steps.map(textOf), []);
 });
+
+test("a start waits for the capacity that a blocked stop does not free", () => {
+  const steps = stepsOf(
+    "node n1 utilization cpu=4",
+    "property stonith-enabled=false placement-strategy=utilization",
+    ...["primitive a target-role=Stopped utilization cpu=3", "primitive b is-managed=false", "group g of a b"],
+    ...["ran a start n1 0", "ran b start n1 0"],
+    ...["primitive large utilization cpu=2", "primitive small utilization cpu=1"],
+  );
+
+  assert.deepEqual(steps.map(textOf).sort(), ["start large n1 blocked", "start small n1", "stop a n1 blocked"]);
+});
+
+test("a one-way order keeps an interleaved clone from starting while its prerequisite runs nowhere", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    ...["primitive dlm", "clone dlms of dlm target-role=Stopped", "primitive fs", "clone fss of fs interleave=true"],
+    "order dlms then fss symmetrical=false",
+  );
+
+  assert.deepEqual(steps.map(textOf).sort(), ["start fs n1 blocked", "start fs n2 blocked"]);
+});

@@ -256,3 +256,9 @@ ran cache start n2 193 op-status=-1 call-id=-1`;
 
   assert.deepEqual(operationsOf(verdictOn(lines, {}).graph), ["start cache n2"]);
 });
+
+test("a group starts although a member is ordered after it", () => {
+  const { graph } = verdictOn(`${PAIR}\ngroup g of a b\norder g then a symmetrical=false`, {});
+
+  assert.deepEqual(operationsOf(graph), ["start a n1", "start b n1"]);
+});
