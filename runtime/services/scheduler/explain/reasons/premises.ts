@@ -5,6 +5,7 @@ import { formatScore } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Instance, Migration, Node, Service } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
+import { isStuck } from "../../steps/goal.ts";
 import type { Claim, Premise, Tie } from "../../steps/step.ts";
 import { assignmentOf, type Decisions, stepsOf } from "../decisions.ts";
 import { cause } from "./cause.ts";
@@ -201,7 +202,7 @@ const VERBS: Readonly<Record<string, readonly [does: string, cannot: string]>> =
 /** "db, on which it depends (order db-then-web), moves to n2". */
 function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { instance, claim }: Of<"derived">): Reason {
   const isBlocked = claim.startsWith("no ") || claim === "frozen";
-  const verb = claim.replace(/^no (new )?/, "");
+  const verb = claim === "frozen" && isStuck(instance) ? "stop" : claim.replace(/^no (new )?/, "");
   const [does = "changes", cannot = "cannot run"] = VERBS[verb] ?? [];
 
   if (tie.kind === "colocation") {
@@ -222,7 +223,10 @@ function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { ins
 }
 
 function relationText(tie: Tie, subject: Instance | undefined, other: Instance): string {
-  if (tie.kind === "ordering") return `on which it depends (order ${tie.ordering.origin.constraint})`;
+  if (tie.kind === "ordering") {
+    const { direction, origin } = tie.ordering;
+    return `${direction === "inverse" ? "which depends on it" : "on which it depends"} (order ${origin.constraint})`;
+  }
   if (tie.kind === "promotion" || tie.kind === "replica") return `another part of ${other.service.id}`;
 
   const isEarlier = subject !== undefined && other.index < subject.index;

@@ -79,7 +79,9 @@ function whereText(decisions: Decisions, instances: readonly Instance[], role?: 
 
   const names = [...new Set(next.map(({ name }) => name))].sort(compareNames);
   const is = next.every((node) => now.includes(node)) ? "is" : "is to be";
-  return `${is} on ${names.length <= MAX_NAMES ? names.join(" and ") : `${names.length} nodes`}`;
+  const blocked = instances.find(({ frozen }) => frozen === "failed")?.active[0]?.node;
+  const fault = blocked === undefined ? "" : `, but has failed on ${blocked.name}`;
+  return `${is} on ${names.length <= MAX_NAMES ? names.join(" and ") : `${names.length} nodes`}${fault}`;
 }
 
 export function memberReason(decisions: Decisions, primary: Instance, relation: string): Reason {

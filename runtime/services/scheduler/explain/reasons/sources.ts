@@ -179,9 +179,10 @@ function lockReason({ definitions }: Cluster, { node, lockedAtEpochSeconds = 0 }
 
 function capacityReason({ decisions, instance, node }: Context, { instances }: Of<"capacity">): Reason {
   const { sequence } = decisions.placement;
-  const earlier = sequence
-    .slice(0, sequence.indexOf(instance))
-    .filter((other) => assignmentOf(decisions, other).node === node);
+  const turn = sequence.indexOf(instance);
+  const earlier = sequence.filter(
+    (other, index) => (index < turn || other.frozen !== undefined) && assignmentOf(decisions, other).node === node,
+  );
   const sum = (users: readonly Instance[], name: string) =>
     users.reduce((total, { primitive }) => total + (primitive.utilization.get(name) ?? 0), 0);
 

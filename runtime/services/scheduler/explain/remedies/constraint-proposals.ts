@@ -68,8 +68,18 @@ export function deleteLocations(subject: Subject): Proposal[] {
   return locationsInTheWay(subject).flatMap((location) => (movedBy(location) === undefined ? removal(location) : []));
 }
 
+/** An order is all that keeps the cluster from stopping what an unmanaged resource runs on, so it stays. */
 export function deleteRelations(subject: Subject): Proposal[] {
-  return [...concerning(subject, "rsc_colocation"), ...concerning(subject, "rsc_order")].map(removal);
+  const unmanaged = subject.neighbours.filter(({ place }) => hasUnmanagedPart(place.element));
+  const orders = concerning(subject, "rsc_order").filter(
+    (order) => !unmanaged.some(({ id }) => referencedIds(subject.cib, order).has(id)),
+  );
+  return [...concerning(subject, "rsc_colocation"), ...orders].map(removal);
+}
+
+function hasUnmanagedPart({ attributes: { name, value }, children }: Element): boolean {
+  if (name === "is-managed") return !isTrue(value);
+  return name === "maintenance" ? isTrue(value) : children.some(hasUnmanagedPart);
 }
 
 function removal(constraint: Element): Proposal {

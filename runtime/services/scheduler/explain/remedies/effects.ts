@@ -104,7 +104,7 @@ function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] 
       if (to === undefined) list.push({ effect: "waits", resource, node });
     } else list.push({ effect: to === undefined ? "stops" : "moves", resource, node, ...given({ to }) });
   }
-  for (const node of gained) list.push({ effect: "starts", resource, node });
+  for (const node of gained) if (is(node) !== "kept") list.push({ effect: "starts", resource, node });
   const raised = [...next.promoted].filter((node) => !old.promoted.has(node));
   for (const node of old.promoted) {
     if (next.promoted.has(node)) continue;

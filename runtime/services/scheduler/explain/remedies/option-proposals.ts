@@ -5,7 +5,7 @@ import { groupBy } from "../../../../kernel/objects.ts";
 import { nodeAttributeEdits, propertyEdits } from "../../../../model/edits/cluster.ts";
 import { defaultsTarget, metaTarget } from "../../../../model/edits/meta.ts";
 import { deleteOption, type OptionTarget, readOption, setOption } from "../../../../model/edits/options.ts";
-import { stepTo } from "../../../../model/edits/plan.ts";
+import { resourcePlaces, stepTo } from "../../../../model/edits/plan.ts";
 import { startEdits, stopEdits } from "../../../../model/edits/resource.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import { type Proposal, propose, type Subject } from "./proposal.ts";
@@ -40,12 +40,20 @@ function start(cib: Element, layer: Layer): Proposal[] {
   return propose(edits, `let ${layer.id} run (target-role)`, ["resource", "start", layer.id]);
 }
 
-/** Lifts each meta attribute that stops or pins the resource. */
+function membersOf({ cib, ids, id }: Subject): Layer[] {
+  return ids.slice(ids.indexOf(id) + 1).flatMap((member) => {
+    const place = resourcePlaces(cib).get(member);
+    return place === undefined ? [] : { id: member, ...metaTarget(place) };
+  });
+}
+
+/** Lifts each meta attribute that stops or pins the resource. An unmanaged member pins it too. */
 export function release(subject: Subject): Proposal[] {
-  return layersOf(subject).flatMap((layer) => [
-    ...start(subject.cib, layer),
-    ...BLOCKING.flatMap((option) => deleteMeta(layer, option)),
-  ]);
+  const lift = (layer: Layer, options: readonly string[]) => options.flatMap((option) => deleteMeta(layer, option));
+  return [
+    ...layersOf(subject).flatMap((layer) => [...start(subject.cib, layer), ...lift(layer, BLOCKING)]),
+    ...membersOf(subject).flatMap((layer) => lift(layer, ["is-managed", "maintenance"])),
+  ];
 }
 
 export function allowPromotion(subject: Subject): Proposal[] {

@@ -52,3 +52,23 @@ test("an order that waits for the promotion of a plain clone names the missing o
   const text = why(UNFENCED, `<clone id="drbd-all">${primitive("drbd")}</clone>`, order);
   assert.match(text, /- drbd-all is not promotable\. Set promotable=true/);
 });
+
+test("an unmanaged member that holds a resource back is to be managed again, and the order is kept", () => {
+  const lines = [
+    ...[UNFENCED, "nodes n1 n2", "primitive db", "primitive fs", "primitive app is-managed=false", "group g of fs app"],
+    ...["order db then g", "location db on n2 5", "ran db start n2 0", "ran fs start n2 0", "ran app start n2 0"],
+  ];
+  const report = reportOn(cibFromLines(lines.join("\n")), 1_000_600, { resource: "db" });
+  const text = reportLines(report)
+    .map((line) => line.text)
+    .join("\n");
+
+  assert.match(text, /resource update app --meta is-managed=/);
+  assert.doesNotMatch(text, /constraint remove/);
+});
+
+test("a blocked stop names the dependent as such", () => {
+  const lines = ["node n2 standby", "primitive app", "order web then app", "ran web start n2 0", "ran app stop n2 1"];
+
+  assert.match(why(UNFENCED, ...lines), /app, which depends on it/);
+});
