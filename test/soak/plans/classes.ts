@@ -12,7 +12,7 @@ export interface Comparison extends PlanDifferences {
   readonly cluster: Cluster;
   readonly ours: Outcome;
   readonly theirs: Outcome;
-  /** The release has planned role changes that can never run. */
+  /** The release's plan has a cycle, or never runs a stop that a lost quorum demands. */
   readonly isStuck: boolean;
 }
 
@@ -23,6 +23,7 @@ const CLASSES: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "false-notice": (comparison) => differsOnlyIn(comparison, [isHousekeeping, isFalseNotice]),
   "release-stuck": ({ isStuck }) => isStuck,
   repromotion: ({ ours, theirs }) => servesAsMuch(ours, theirs) && repromotions(ours) > repromotions(theirs),
+  "needless-stop": (comparison) => differsOnlyIn(comparison, [stopsBesideFrozen]),
   "release-unsafe": (comparison) =>
     [failsVerifier, addsPrimary, breaksOrder, usesDoomedConnection].some((fits) => fits(comparison)),
   tie: (comparison) => choosesOtherNodes(comparison) || takesOtherTurns(comparison),
@@ -60,6 +61,14 @@ function isFalseNotice({ theirs, missing }: Comparison, operation: string): bool
   const followsStops = verb === "stop" && operation.includes("notify_type=post");
   if (followsStops && steps.some(({ node }) => node.name === recipient)) return true;
   return steps.length === 0 && theirs.fenced === "";
+}
+
+/** With loss-policy=freeze, the release stops what is colocated with a clone that keeps running. */
+function stopsBesideFrozen({ cluster, missing }: Comparison, operation: string): boolean {
+  const isFrozen = cluster.colocations.some(({ primary }) =>
+    primary.rows.flat().some(({ frozen }) => frozen === "ticket"),
+  );
+  return isFrozen && missing.includes(operation) && operation.startsWith("stop ");
 }
 
 function repromotions({ changes }: Outcome): number {

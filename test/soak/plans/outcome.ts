@@ -41,7 +41,7 @@ function disturbs(action: GraphAction): boolean {
 }
 
 /** The actions of a <transition_graph> that wait neither in a cycle nor for one that is missing. */
-export function runnablePart(graph: Element): { synapses: Synapse[]; isStuck: boolean } {
+export function runnablePart(graph: Element, mustStop: boolean): { synapses: Synapse[]; isStuck: boolean } {
   const steps = planSteps(graph);
   const runnable = inRunningOrder(steps);
 
@@ -52,7 +52,13 @@ export function runnablePart(graph: Element): { synapses: Synapse[]; isStuck: bo
     // What waits for the clearing of a fail count does not need what that waits for.
     inputs: action.attributes["operation"] === "clear_failcount" ? [] : inputs.map(Number),
   }));
-  const isStuck = [...steps].some(([id, { action }]) => !runnable.has(id) && disturbs(actionOf(action)));
+
+  // The release blocks an action by leaving out its input, which is a fault only for the stops that a lost quorum demands.
+  const present = [...steps].map(
+    ([id, step]) => [id, { ...step, inputs: step.inputs.filter((input) => steps.has(input)) }] as const,
+  );
+  const holdsStop = [...steps].some(([id, { action }]) => !runnable.has(id) && changesRole(actionOf(action)));
+  const isStuck = inRunningOrder(new Map(present)).size < steps.size || (mustStop && holdsStop);
   return { synapses, isStuck };
 }
 

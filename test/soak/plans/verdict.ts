@@ -3,8 +3,10 @@
 import { transitionElement } from "../../../runtime/compat/transition-xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { isFrozenPartition } from "../../../runtime/services/scheduler/observe/queries.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { scheduleCluster } from "../../../runtime/services/scheduler/schedule.ts";
+import { lacksQuorum } from "../../../runtime/services/scheduler/verify/permissions.ts";
 import { isEquivalent, planDifferences } from "../../plan-equivalence.ts";
 import { classOf } from "./classes.ts";
 import { outcomeOf, runnablePart } from "./outcome.ts";
@@ -30,7 +32,7 @@ export function judge({ cib, nowEpochSeconds, phase }: Episode, reference: Eleme
   const whole = planDifferences(reference, plan);
   if (isEquivalent(whole)) return whole.slower.length > 0 ? { verdict: "slower", details: whole.slower } : undefined;
 
-  const { synapses, isStuck } = runnablePart(reference);
+  const { synapses, isStuck } = runnablePart(reference, lacksQuorum(cluster) && !isFrozenPartition(cluster));
   const ours = outcomeOf(cluster, graph);
   const theirs = outcomeOf(cluster, { ...graph, synapses });
   const differences = planDifferences(transitionElement(theirs.graph, 1), plan);
