@@ -29,7 +29,14 @@ interface Plan {
 const COMPARED_META = new Set(
   [
     ...["interval", "timeout", "start_delay", "op_target_rc", "on_fail", "role", "migrate_source", "migrate_target"],
-    ...["stonith_action", "priority_fencing_delay", "notify", "notify_type", "notify_operation"],
+    ...[
+      "stonith_action",
+      "priority_fencing_delay",
+      "notify",
+      "notify_type",
+      "notify_operation",
+      "notify_key_operation",
+    ],
     ...["clone_max", "clone_node_max", "globally_unique", "promoted_max", "promoted_node_max"],
   ].map((name) => `CRM_meta_${name}`),
 );

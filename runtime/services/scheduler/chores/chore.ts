@@ -25,7 +25,12 @@ export type Chore =
       readonly before?: Verb | undefined;
     })
   /** Tells the instance of a change in its pool. */
-  | (OnInstance & { readonly kind: "notify"; readonly phase: "pre" | "post"; readonly verb: Verb })
+  | (OnInstance & {
+      readonly kind: "notify";
+      readonly phase: "pre" | "post";
+      readonly verb: Verb;
+      readonly followsFence: boolean;
+    })
   /** release-lock deletes the history that holds a shutdown lock that has ended. Its node may be offline. */
   | (OnInstance & { readonly kind: "clear-failures" | "delete-history" | "release-lock" })
   /** Records a change of maintenance on remote nodes. */

@@ -22,11 +22,15 @@ export function notifications(outlook: Outlook): Chore[] {
   const notifying = outlook.cluster.services.filter(({ pool }) => pool?.notify);
   return notifying.flatMap((service) => {
     const audience = audienceOf(service);
-    const verbs = new Set(announcedSteps(outlook.steps, audience).map(({ operation }) => operation));
+    const steps = announcedSteps(outlook.steps, audience);
+    const verbs = new Set(steps.map(({ operation }) => operation));
+    const followsFence = steps.some(({ implied }) => implied === "fence");
 
     return MOMENTS.filter(({ verb }) => verbs.has(verb)).flatMap(({ verb, phase, after }) =>
       audience.flatMap((instance) =>
-        listeningOn(outlook, instance, after).map((node): Chore => ({ kind: "notify", instance, node, phase, verb })),
+        listeningOn(outlook, instance, after).map(
+          (node): Chore => ({ kind: "notify", instance, node, phase, verb, followsFence }),
+        ),
       ),
     );
   });

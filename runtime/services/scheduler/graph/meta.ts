@@ -51,10 +51,11 @@ export function addTaskMeta(attributes: Attributes, task: InstanceTask): void {
     attributes["CRM_meta_operation"] = task.name;
     addGiven(attributes, "CRM_meta_call_id", monitor?.entry.attributes["call-id"]);
   } else if (task.kind === "notify") {
+    const completion = task.verb === "stop" && task.followsFence ? "stonith" : COMPLETED[task.verb];
     attributes["CRM_meta_notify_type"] = task.phase;
     attributes["CRM_meta_notify_operation"] = task.verb;
     attributes["CRM_meta_notify_key_type"] = task.phase;
-    attributes["CRM_meta_notify_key_operation"] = task.phase === "pre" ? task.verb : COMPLETED[task.verb];
+    attributes["CRM_meta_notify_key_operation"] = task.phase === "pre" ? task.verb : completion;
   } else if (task.kind === "clear-failures") {
     attributes["CRM_meta_op_no_wait"] = "true";
   } else if (task.kind === "release-lock") {

@@ -55,3 +55,8 @@ export function hasStandbyAttribute({ state, attributes }: Node): boolean {
 export function isHalted({ definitions, canFence }: Observation): boolean {
   return definitions.properties.fencingEnabled && !canFence;
 }
+
+/** no-quorum-policy=freeze is in force: what runs is kept and recovered, and nothing else starts or is promoted. */
+export function isFrozenPartition({ quorate, definitions }: Observation): boolean {
+  return !quorate && definitions.properties.noQuorumPolicy === "freeze";
+}

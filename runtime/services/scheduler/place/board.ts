@@ -1,13 +1,13 @@
 // The working state of placement: the scores so far, the decisions made, and what they have used up.
 
-import { NONE } from "../../../kernel/objects.ts";
+import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
 import { unavailability } from "./nodes.ts";
 import type { Assignment, Term, Unavailability } from "./placement.ts";
-import { leadOf, type Party } from "./rows.ts";
+import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { type Standing, standingOf } from "./standing.ts";
 import { add, ban, type Sheet, sheetOf } from "./terms.ts";
 
@@ -27,6 +27,8 @@ export interface Board {
   readonly loads: number[];
   /** The free capacity, by `Node.index`. */
   readonly free: readonly Map<string, number>[];
+  /** The instances that cannot leave each node, whoever is placed before them. */
+  readonly pinned: ReadonlyMap<Node | undefined, readonly Instance[]>;
   /** Why a node runs nothing, by `Node.index`. For a remote or guest node, it changes when its connection is placed. */
   readonly closures: (Unavailability | undefined)[];
   /** The bans that follow from `closures`, once they have been asked for. */
@@ -45,6 +47,10 @@ export function openBoard(cluster: Cluster): Board {
     tolerated: new Set(),
     loads: nodes.map(({ name }) => definitions.options.elsewhere?.[name] ?? 0),
     free: nodes.map(({ capacity }) => new Map(capacity)),
+    pinned: groupBy(
+      cluster.instances.filter(({ frozen }) => frozen !== undefined),
+      currentNodeOf,
+    ),
     closures: nodes.map((node) => unavailability(cluster, node)),
   };
 }

@@ -26,11 +26,11 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   const candidates = nodes.filter((node) => totalOn(sheet, node) >= 0);
   const companions = candidates.length > 1 ? companionsOf(board, instance) : [instance];
   const demand = demandOf(companions);
-  const fitsTogether = candidates.some((node) => hasRoom(board, node, demand));
+  const fitsTogether = candidates.some((node) => hasRoom(board, instance, node, demand));
 
   const instances = fitsTogether ? companions : [instance];
   const needed = fitsTogether ? demand : instance.primitive.utilization;
-  const isFull = (node: Node) => totalOn(sheet, node) >= 0 && !hasRoom(board, node, needed);
+  const isFull = (node: Node) => totalOn(sheet, node) >= 0 && !hasRoom(board, instance, node, needed);
   add(sheet, ban(nodes, { kind: "capacity", instances }, isFull));
 
   if (fitsTogether || candidates.length === 0) return undefined;
@@ -40,8 +40,14 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   );
 }
 
-export function hasRoom({ free }: Board, node: Node, demand: ReadonlyMap<string, number>): boolean {
-  for (const [name, amount] of demand) if (amount > (free[node.index]?.get(name) ?? 0)) return false;
+/** A newcomer leaves room for what is pinned to the node. One that is there already is not driven out for it. */
+export function hasRoom(board: Board, instance: Instance, node: Node, demand: ReadonlyMap<string, number>): boolean {
+  const pinned = currentNodeOf(instance) === node ? undefined : board.pinned.get(node);
+  const reserved =
+    pinned && demandOf(pinned.filter((other) => !board.assignments.has(other) && other.row !== instance.row));
+
+  for (const [name, amount] of demand)
+    if (amount + (reserved?.get(name) ?? 0) > (board.free[node.index]?.get(name) ?? 0)) return false;
   return true;
 }
 

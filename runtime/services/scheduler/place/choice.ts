@@ -1,5 +1,6 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
 
+import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, closureTerms } from "./board.ts";
 import { compareCapacity, hasRoom, requireCapacity } from "./capacity.ts";
@@ -48,7 +49,7 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
 export function favourites(board: Board, instance: Instance, sheet: Sheet): Node[] {
   const { nodes, definitions } = board.cluster;
   const fits = (node: Node) =>
-    definitions.properties.placement === "default" || hasRoom(board, node, instance.primitive.utilization);
+    definitions.properties.placement === "default" || hasRoom(board, instance, node, instance.primitive.utilization);
 
   const best = bestNodes(
     nodes.filter((node) => closureOf(board, node) === undefined && fits(node)),
@@ -88,7 +89,9 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
     Number(left === node) - Number(right === node);
   const loadOf = (node: Node) => board.loads[node.index] ?? 0;
   // Where nothing speaks for any node, and among the instances of a unique clone, balance matters more than rest.
-  const rests = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
+  const isSettled = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
+  // One side of a split brain cannot know the balance.
+  const rests = isSettled || (isFrozenPartition(board.cluster) && board.cluster.distrusted.size > 0);
 
   return [
     { name: preferred === undefined ? "capacity" : "current", compare: favour(preferred ?? roomiest) },

@@ -2,9 +2,10 @@
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
+import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { advise, type Board, nodeOf, turnOf } from "./board.ts";
-import { concernsNodes, isVoid, namesRole } from "./bond-roles.ts";
+import { concernsNodes, isInterleaved, isVoid, namesRole } from "./bond-roles.ts";
 import type { Bond } from "./bonds.ts";
 import { ranked } from "./lists.ts";
 import { siteOf } from "./nodes.ts";
@@ -27,13 +28,14 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     const lead = inBundle ? leadOf(first.row) : first;
     if (lead === undefined || !board.assignments.has(lead)) return undefined;
 
-    if (bond.score <= -INFINITY && groupOf(lead.service)?.colocated === false) {
+    // The members of a group may be apart: by its settings, or because one cannot move.
+    if (bond.score <= -INFINITY && groupOf(lead.service) !== undefined) {
       nodes.push(...instances.flatMap((member) => (hasRole(board, member, bond) && nodeOf(board, member)) || []));
       continue;
     }
 
     const node = nodeOf(board, lead);
-    if (node === undefined || isLost(lead, bond)) continue;
+    if (node === undefined || isLost(lead, bond) || awaitsQuorum(board, lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
     if (inBundle || bond.score < INFINITY || isWholeOn(board, instances, node, bond)) nodes.push(node);
   }
@@ -52,18 +54,23 @@ function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): bo
 }
 
 /**
- * A copy or a group's first member that a failure has blocked keeps only clones with it, and what follows the
- * unpromoted role. So does a copy that runs on without its ticket. It still repels, since it may be running.
+ * A copy or a group's first member that a failure has blocked keeps only clones that are not interleaved with it, and
+ * what follows the unpromoted role. It still repels, since it may be running.
  */
-function isLost(instance: Instance, { dependent, score, primaryRole }: Bond): boolean {
+function isLost(instance: Instance, bond: Bond): boolean {
   const { active, service, row, frozen } = instance;
-  if (frozen === undefined) return false;
+  if (frozen === undefined || bond.score < 0 || bond.primaryRole === "Unpromoted") return false;
 
   const leadsGroup = service.definition.kind === "group" && row.instances[0] === instance;
-  if (score < 0 || primaryRole === "Unpromoted" || (service.pool === undefined && !leadsGroup)) return false;
+  const isFollowed =
+    service.pool === undefined ? leadsGroup && "row" in bond.dependent : "row" in bond.dependent || isInterleaved(bond);
+  return isFollowed && active.some(({ failed }) => failed?.recovery === "block");
+}
 
-  const lacksTicket = frozen === "ticket" && service.pool !== undefined;
-  return "row" in dependent && (lacksTicket || active.some(({ failed }) => failed?.recovery === "block"));
+/** A copy that cannot start without quorum must not draw a dependent away from one that runs. */
+function awaitsQuorum({ cluster }: Board, { active, service, primitive }: Instance, { score }: Bond): boolean {
+  if (!isFrozenPartition(cluster) || score < INFINITY) return false;
+  return active.length === 0 && service.pool !== undefined && primitive.settings.requires !== "nothing";
 }
 
 function hasRole(board: Board, instance: Instance, bond: Bond): boolean {

@@ -102,7 +102,9 @@ function mayClaimNode(board: Board, { adopted, dependent, why }: Bond): boolean 
   if (why.kind !== "colocation" || why.colocation.dependent.definition.kind !== "group") return true;
 
   const { terms } = sheetFor(board, dependent);
-  const locations = terms.filter(({ why }) => why.kind === "location" && why.location.subject.whole);
+  const locations = terms.filter(
+    ({ why }) => why.kind === "bundle-node" || (why.kind === "location" && why.location.subject.whole),
+  );
   return hasSingleNode(sheetOf(board.cluster.nodes, locations));
 }
 

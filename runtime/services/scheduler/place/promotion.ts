@@ -3,6 +3,7 @@
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { neverDemotes, sparesReplica } from "../compile/accidents.ts";
 import type { Pool } from "../define/definitions.ts";
+import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { type Board, bondsAt, nodeOf, sheetFor, turnOf } from "./board.ts";
 import { concernsPromotion } from "./bond-roles.ts";
@@ -45,6 +46,8 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   const meritsOf = (candidate: Candidate) => [
     // A frozen primary cannot be demoted, so it takes its place first.
     Number(candidate.members.some((member) => member.frozen !== undefined && isPromoted(member))),
+    // Without quorum, no other could take its place.
+    Number(isFrozenPartition(board.cluster) && candidate.members.some(isPromoted)),
     scoreOf(candidate),
     Number(candidate.members.some(isPromoted)),
     Number(candidate.lead.active.length > 0),

@@ -15,6 +15,8 @@ export type DependencyKind =
   | "underlying"
   | "underlying-role"
   | "colocated"
+  /** `first` are the copies of an interleaved clone that run on top of a dependent, and have to go down before it. */
+  | "stacked"
   /** A dependent follows `first` in an ordered group. */
   | "sequence"
   /** A dependent runs inside `first`. */

@@ -2,6 +2,7 @@
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Event, Ordering } from "../compile/cluster.ts";
+import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
@@ -92,14 +93,15 @@ function stacked(whole: Dependency, direction: Ordering["direction"]): Dependenc
   const users = groupBy(flat(whole.first), ({ active }) => active[0]?.node);
   return flatMap(whole.dependents, (copy) => {
     const above = users.get(copy.active[0]?.node);
-    return above === undefined ? [] : [{ ...whole, first: [above], dependents: [copy] }];
+    return above === undefined ? [] : [{ ...whole, kind: "stacked", first: [above], dependents: [copy] }];
   });
 }
 
-/** The copies that wait for users that cannot stop: those on their nodes, or, with quorum, all if such a node is out of reach. */
+/** The copies that wait for users that cannot stop: those on their nodes, or all if such a node is out of reach, unless the partition has to stop. */
 function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows): Instance[] {
   const nodes = new Set(flatMap(flat(users), ({ active }) => active).map((fact) => fact.node));
-  if (cluster.quorate && [...nodes].some((node) => unreachable(node, fences) !== undefined)) return flat(copies);
+  const mayWait = cluster.quorate || isFrozenPartition(cluster);
+  if (mayWait && [...nodes].some((node) => unreachable(node, fences) !== undefined)) return flat(copies);
   return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.has(node)))));
 }
 

@@ -71,6 +71,8 @@ export const DEPENDENCY_RULES: readonly DependencyRule[] = [
   { name: "repeat-after",         along: ["repeated"],              when: "step",       gives: "step", only: isNotMigrating },
   { name: "prerequisite-blocked", along: ["required", "colocated"], when: "no step",    gives: "no step" },
   { name: "prerequisite-blocked", along: ["one-way"],               when: "no step",    gives: "no new step" },
+  { name: "dependent-stays",      along: ["stacked"],               when: "no step",    gives: "no step" },
+  { name: "dependent-frozen",     along: ["stacked"],               when: "frozen",     gives: "no step", only: isManaged },
   { name: "base-restarts",        along: ["underlying"],            when: "restart",    gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying-role"],       when: "demote",     gives: "no migrate" },
 

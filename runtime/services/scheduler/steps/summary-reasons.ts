@@ -3,6 +3,7 @@
 import type { Event, Ordering } from "../compile/cluster.ts";
 import type { Distrust, Instance, Node } from "../observe/state.ts";
 import type { Assignment, Placement, Source, Term } from "../place/placement.ts";
+import { isStuck } from "./goal.ts";
 import type { Claim, Premise, RoleStep, Tie } from "./step.ts";
 
 /** Callers recognize a blocked action by the last word of its reason. */
@@ -18,7 +19,7 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     case "derived": {
       const { tie, instance, claim } = premise;
       if (tie === undefined) return causeText(premise.premise, placement, node);
-      if (claim === "frozen") return `unmanaged ${instance.id}`;
+      if (claim === "frozen") return frozenText(instance);
       if (claim.startsWith("no ") && premise.premise.kind === "placement") return absenceText(tie, instance, claim);
       return claim.startsWith("no ") ? `impossible ${claim.slice(3)} of ${instance.id}` : `${claim} of ${instance.id}`;
     }
@@ -27,7 +28,7 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     case "failure":
       return `failure of ${premise.instance.id}`;
     case "frozen":
-      return `unmanaged ${premise.instance.id}`;
+      return frozenText(premise.instance);
     case "distrust":
     case "connection-unplaced":
       return `fencing of ${premise.node.name}`;
@@ -43,6 +44,10 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     default:
       return PLAIN_CAUSES[premise.kind];
   }
+}
+
+function frozenText(instance: Instance): string {
+  return `${isStuck(instance) ? "blocked" : "unmanaged"} ${instance.id}`;
 }
 
 const PLAIN_CAUSES = {

@@ -20,11 +20,14 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
   if (!usesUnfencing || !properties.fencingEnabled) return steps;
 
   const devices = cluster.instances.filter(({ primitive, removed }) => primitive.unfences && !removed);
+  const hasOnlyDevices = cluster.instances.every(({ primitive }) => primitive.isFenceDevice);
   const users = groupBy(cluster.instances.filter(needsUnfencing), (instance) => goals(instance).node);
   for (const node of cluster.nodes) {
     if (node.kind === "member" && (fences.has(node) || node.presence !== "online" || node.leaving)) continue;
 
     const isUnfenced = (node.attributes.get("#node-unfenced") ?? "0") !== "0";
+    if (isUnfenced && hasOnlyDevices && !users.has(node)) continue;
+
     const why = isUnfenced ? deviceChange(cluster, node, devices) : firstUse(cluster, node, users.get(node) ?? []);
     if (why !== undefined) steps.set(node, { kind: "node", operation: "unfence", node, why });
   }

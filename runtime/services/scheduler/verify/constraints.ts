@@ -146,7 +146,7 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
     awaited.every((first) => !isAwaited(first, change) || course.precedence.precedes(first.id, change.id));
 }
 
-/** Nothing stops for good beneath a dependent that keeps running on its node, unless the operator has taken that over. */
+/** Nothing stops for good beneath a dependent that keeps running on its node. An unmanaged one counts only in an interleaved clone. */
 export function* strandedDependents(course: Course): Iterable<Objection> {
   const { orderings } = course.cluster;
   const withAlternatives = new Set(orderings.map(({ minimum, origin }) => minimum !== undefined && origin.constraint));
@@ -162,15 +162,20 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
       const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
       if (!unit.before.has(node) || course.unitsIn(then.subject, false).some(remains)) continue;
 
-      const user = course.unitsIn(event.subject, false).find((user) => keepsRunning(user, node));
+      const user = course
+        .unitsIn(event.subject, false)
+        .find((user) => keepsRunning(user, node) && (isLocal || isManaged(user)));
       if (user !== undefined) yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
     }
   }
 }
 
-function keepsRunning({ before, after, changes, instances }: Unit, node: Node): boolean {
-  const isManaged = instances.every(({ frozen }) => frozen === undefined || frozen === "failed");
-  return isManaged && before.has(node) && after.has(node) && changes.every((change) => change.node !== node);
+function keepsRunning({ before, after, changes }: Unit, node: Node): boolean {
+  return before.has(node) && after.has(node) && changes.every((change) => change.node !== node);
+}
+
+function isManaged({ instances }: Unit): boolean {
+  return instances.every(({ frozen }) => frozen === undefined || frozen === "failed");
 }
 
 /** Only the end counts: two machines that swap their nodes by live migration share one for a moment. */

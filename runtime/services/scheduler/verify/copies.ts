@@ -84,7 +84,7 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
     for (const change of course.changes) {
       const { operation, unit } = change;
       if ((operation !== "start" && operation !== "promote") || !needsFence(unit)) continue;
-      if (operation === "start" && isRestartOfCopy(change)) continue;
+      if (isRestartOfCopy(change) && (operation === "start" || unit.before.get(change.node) === "Promoted")) continue;
 
       // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies in other guests are not a guest's to hold up.
       const isUnknown =

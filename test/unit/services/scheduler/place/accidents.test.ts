@@ -162,3 +162,10 @@ test("the colocation that promotion-without-peer advises gives the clone a prima
     codes: [],
   });
 });
+
+test("a resource makes way for a rival group with one node left, whatever bundles there are", () => {
+  const lines = `nodes n1 n2; primitive app; ${GROUP}; ${BUNDLE}; location g on n2 -INFINITY; colocate g with app -100; location app on n1 10`;
+  const { placements } = schedule(cibOf(lines), { nowEpochSeconds: NOW, md5Hex });
+
+  assert.equal(placements.find(({ resource }) => resource === "app")?.node, "n2");
+});
