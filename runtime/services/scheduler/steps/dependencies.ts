@@ -40,7 +40,7 @@ function sequences({ definition, rows }: Service): Dependency[] {
 function addresses({ rows }: Service): Dependency[] {
   return flatMap(rows, ({ instances: [address, container] }) =>
     address?.primitive.implicit === "address" && container !== undefined
-      ? [between("required", { kind: "replica" }, [address], [container])]
+      ? [between("addressed", { kind: "replica" }, [address], [container])]
       : [],
   );
 }

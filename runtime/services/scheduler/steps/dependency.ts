@@ -19,6 +19,8 @@ export type DependencyKind =
   | "stacked"
   /** A dependent follows `first` in an ordered group. */
   | "sequence"
+  /** `first` is the address of a container. */
+  | "addressed"
   /** A dependent runs inside `first`. */
   | "hosted"
   /** `first` is the connection to the node on which a dependent is to run, or runs now. */

@@ -63,10 +63,8 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents)];
 }
 
-/** A replica restarts without giving up its address. */
 function repetition(dependency: Dependency, triggers: readonly Instance[]): Dependency {
-  const dependents = dependency.dependents.filter(({ primitive }) => primitive.implicit !== "address");
-  return { ...dependency, kind: "repeated", first: [triggers], dependents };
+  return { ...dependency, kind: "repeated", first: [triggers] };
 }
 
 /** Each copy depends only on its peers on the same machine. Only a symmetrical ordering insists that there is one. */
@@ -105,10 +103,13 @@ function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows
   return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.has(node)))));
 }
 
-/** The instances that take part in an event, by row. Of a bundle, only the content has roles. */
+/** The instances that take part in an event, by row. Of a bundle, only the content has roles, and the addresses are not ordered. */
 function rowsOf({ subject, verb }: Event): Rows {
-  if (subject.service.definition.kind !== "bundle" || verb === "start" || verb === "stop") return subject.rows;
-  return subject.rows.map((row) => row.filter(({ primitive }) => primitive.implicit === undefined));
+  if (subject.service.definition.kind !== "bundle") return subject.rows;
+
+  const takesPart = ({ primitive: { implicit } }: Instance) =>
+    verb === "start" || verb === "stop" ? implicit !== "address" : implicit === undefined;
+  return subject.rows.map((row) => row.filter(takesPart));
 }
 
 /** Only what is active can go down. A replica counts as started once its container is. */

@@ -85,6 +85,10 @@ export const DEPENDENCY_RULES: readonly DependencyRule[] = [
   { name: "dependent-frozen",     along: ["sequence"],              when: "frozen",     gives: "no stop", backwards: true, only: isManaged },
   { name: "dependent-frozen",     along: ["sequence"],              when: "frozen",     gives: "no new start", backwards: true },
 
+  // A container and its address.
+  { name: "prerequisite-blocked", along: ["addressed"],             when: "no start",   gives: "no start" },
+  { name: "dependent-stays",      along: ["addressed"],             when: "no stop",    gives: "no stop", backwards: true },
+
   // Remote and guest nodes.
   { name: "not-connected",        along: ["connected"],             when: "no start",   gives: "no start" },
   { name: "not-connected",        along: ["cut-off"],               when: "no start",   gives: "no stop" },

@@ -294,3 +294,14 @@ test("a one-way order keeps an interleaved clone from starting while its prerequ
 
   assert.deepEqual(steps.map(textOf).sort(), ["start fs n1 blocked", "start fs n2 blocked"]);
 });
+
+test("a bundle's address stays up while an order keeps its container stopped", () => {
+  const steps = stepsOf(
+    ...UNFENCED,
+    "primitive db target-role=Stopped",
+    "bundle web image=i replicas=1 network ip-range-start=192.0.2.1",
+    "order db then web",
+  );
+
+  assert.deepEqual(steps.map(textOf), ["start web-ip-192.0.2.1 n1", "start web-docker-0 n1 blocked"]);
+});
