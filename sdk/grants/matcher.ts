@@ -106,7 +106,28 @@ function urlMatches(expanded: string, url: URL): boolean {
   const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   if (!globMatches(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
   const wantedPath = normalizeUrlPath(path);
-  return globMatches(wantedPath, url.pathname, "?#") && globMatches(laxPath(wantedPath), laxPath(url.pathname), "?#");
+  return urlPathMatches(wantedPath, url.pathname) && globMatches(laxPath(wantedPath), laxPath(url.pathname), "?#");
+}
+
+/** A wildcard stays within its segment, but one at the end also covers the segments below. */
+function urlPathMatches(expanded: string, path: string): boolean {
+  const depth = expanded.endsWith(ANY) ? expanded.split("/").length : undefined;
+  return globMatches(expanded, path.split("/", depth).join("/"), "/");
+}
+
+/** The request has exactly the pattern's fields, in any order. Placeholders are filled last, so that a value adds no field. */
+function queryMatches(pattern: string, { searchParams }: URL, values: Values): boolean {
+  if (pattern === "*") return true;
+
+  const fits = (piece: string, text: string) =>
+    expand(piece, values).some((expanded) => globMatches(expanded, text, ""));
+  const unmatched = [...searchParams];
+  for (const [name, value] of new URLSearchParams(pattern)) {
+    const index = unmatched.findIndex((field) => fits(name, field[0]) && fits(value, field[1]));
+    if (index < 0) return false;
+    unmatched.splice(index, 1);
+  }
+  return unmatched.length === 0;
 }
 
 /** Servers percent-decode a path once or twice, some before they check for `..`. */
@@ -136,7 +157,11 @@ function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, va
   if (!("url" in request)) {
     return expanded.some((one) => endpointMatches(one, request.address, `${request.port}`, request.protocol));
   }
+
   const url = new URL(request.url);
+  const query = /\?([^#]*)/.exec(pattern)?.[1];
+  if (query !== undefined && !queryMatches(query, url, values)) return false;
+
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   return expanded.some((one) =>
     one.includes("://") ? urlMatches(one, url) : endpointMatches(one, url.hostname, port, "tcp"),

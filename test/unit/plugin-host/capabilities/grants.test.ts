@@ -195,6 +195,28 @@ test("URLs: origin and path", () => {
   check({ net: ["{unset}"] }, {}, [], [url("http://127.0.0.1/")]);
 });
 
+test("URLs: a wildcard stays in its segment, except at the end", () => {
+  check(
+    { net: ["http://h/vm/*/status", "http://h/pool/*/disk-*"] },
+    {},
+    [url("http://h/vm/1/status"), url("http://h/pool/a/disk-1"), url("http://h/pool/a/disk-1/size")],
+    [url("http://h/vm/1/disks/2/status"), url("http://h/vm/1/status/x"), url("http://h/pool/a/b/disk-1")],
+  );
+});
+
+test("URLs: a query in the pattern allows exactly its fields", () => {
+  check(
+    { net: ["http://h/cm?cmnd=Power*&user={user}", "http://h/any?*", "{hook}"] },
+    { user: "a&b c", hook: "http://h/hook?key=1" },
+    ["cm?cmnd=Power%20Off&user=a%26b+c", "cm?user=a%26b%20c&cmnd=Power", "any?a=1&b=2", "hook?key=1&text=x"].map(
+      (rest) => url(`http://h/${rest}`),
+    ),
+    ["cm", "cm?cmnd=Power", "cm?cmnd=Reset&user=a%26b+c", "cm?cmnd=Power&user=a%26b+c&cmnd=Reset"].map((rest) =>
+      url(`http://h/${rest}`),
+    ),
+  );
+});
+
 test("equivalent spellings match: paths, commands, addresses, URLs", () => {
   const file = "//srv//app/./x/../state/";
   check(
