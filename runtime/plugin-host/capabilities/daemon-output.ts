@@ -16,10 +16,9 @@ import {
   watch,
   writeSync,
 } from "node:fs";
-import { dirname } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { errorText } from "../../os/errors.ts";
+import { errorText, systemCode } from "../../os/errors.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Limit of a file that the host manages. */
@@ -125,8 +124,9 @@ function reopen({ path, file, pid }: LogFile): number | undefined {
   return undefined;
 }
 
-function freeShareOf(directory: string): number {
-  const { bavail, blocks } = statfsSync(directory);
+/** By the descriptor, since the file's directory may have been renamed. */
+function freeShareOf(descriptor: number): number {
+  const { bavail, blocks } = statfsSync(`/proc/self/fd/${descriptor}`);
   return blocks === 0 ? 1 : bavail / blocks;
 }
 
@@ -137,7 +137,7 @@ export function truncateOutput(logFile: LogFile, freeShare = freeShareOf): numbe
   try {
     const { size } = fstatSync(descriptor);
     if (size <= (logFile.named ? MAX_CUSTOM_BYTES : MAX_MANAGED_BYTES)) return size;
-    if (logFile.named && freeShare(dirname(logFile.path)) >= FREE_SHARE) return size;
+    if (logFile.named && freeShare(descriptor) >= FREE_SHARE) return size;
     const end = readTail(descriptor, KEPT_BYTES);
     ftruncateSync(descriptor);
     const output = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
@@ -166,7 +166,17 @@ class GuardedFile {
     clearTimeout(this.#timer);
   }
 
+  /** A full or failing disk is the service's problem, and must not end the node. */
   #check(): void {
+    try {
+      this.#truncate();
+    } catch (error) {
+      if (systemCode(error) === "") throw error;
+      this.#checkIn(IDLE_POLL_MS);
+    }
+  }
+
+  #truncate(): void {
     const before = this.#size;
     const size = truncateOutput(this.#logFile);
     // Not a regular file, or gone with its daemon: it cannot grow.

@@ -1,9 +1,11 @@
 // Tests that daemon output cannot fill a disk, whether it goes to the host's file, a renamed or deleted file, or one that the operator chose.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import {
   appendFileSync,
   closeSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
   renameSync,
@@ -44,6 +46,19 @@ test("a file that the operator chose is truncated when the disk is nearly full",
   const printed = { path, pid: 0, named: true };
   assert.ok((truncateOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
   assert.ok((truncateOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
+});
+
+test("a long file is still found when its directory has been renamed", (t) => {
+  mkdirSync(join(directory, "logs"));
+  const path = longFile("logs/app", 65);
+  const { descriptor, file } = openOutput(path, false);
+  const daemon = spawn("sleep", ["600"], { stdio: ["ignore", descriptor, "ignore"] });
+  t.after(() => daemon.kill());
+
+  renameSync(join(directory, "logs"), join(directory, "logs.old"));
+  const size = truncateOutput({ path, file, pid: daemon.pid ?? 0, named: true });
+
+  assert.equal(size, statSync(join(directory, "logs.old/app")).size);
 });
 
 test("anything but a file of its own is left alone", () => {
