@@ -41,7 +41,7 @@ import { openStore, type StoreInitial } from "./node/store/store.ts";
 import { SystemdStatus } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
 import { epochMs } from "./os/clock.ts";
-import { type Log, logFailedRequest, openLog } from "./os/log.ts";
+import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
 import { takeServiceManager } from "./os/sd-notify.ts";
@@ -57,7 +57,7 @@ import { createNode, type NodeMachine } from "./services/node.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 
 export interface RunningNode {
-  readonly log: Log;
+  readonly log: ProcessLog;
   /** Reopens the log and the audit file after log rotation. */
   reopenFiles(): void;
   /** Moves resources away, leaves the view, and resolves `ended`. */

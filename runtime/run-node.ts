@@ -1,10 +1,10 @@
 // Process entry point of `systole node CONFIG`: handles signals, the exit reason and the exit code.
 
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, writeSync } from "node:fs";
 import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
-import { EXIT, errorText } from "./os/errors.ts";
+import { EXIT, errorText, systemCode } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { exitImmediately, nativeProblem, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
@@ -32,6 +32,7 @@ const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
 export async function runNode(configFile: string, audit?: string): Promise<number> {
   // Whatever the reason for the exit, the network thread may be inside a native library.
   process.on("exit", exitImmediately);
+  process.on("uncaughtExceptionMonitor", reportFailedStart);
   const { caseTwinError, loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
   // Before loading the rest, which takes seconds at normal priority on a busy machine.
@@ -99,15 +100,23 @@ function handleSignals(node: RunningNode): void {
   }
 }
 
+/** The immediate exit comes before Node.js would print the error. */
+function reportFailedStart(error: unknown): void {
+  const cause = systemCode(error) === "" ? stackOf(error) : errorText(error);
+  writeSync(process.stderr.fd, `systole: The node cannot start: ${cause}\n`);
+}
+
+function stackOf(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : errorText(error);
+}
+
 function handleBugs(node: RunningNode): void {
   const end = (error: unknown): void => {
-    const text = error instanceof Error ? (error.stack ?? error.message) : errorText(error);
-    node.log.write("error", `${text} The node exits now, and its peers fence it. Please report this with the log.`, {
-      code: "bug",
-    });
-    node.log.flush();
+    const text = `${stackOf(error)} The node exits now, and its peers fence it. Please report this with the log.`;
+    node.log.writeLast("error", text, { code: "bug" });
     process.exit(EXIT.bug);
   };
+  process.off("uncaughtExceptionMonitor", reportFailedStart);
   process.on("uncaughtException", end);
   process.on("unhandledRejection", end);
 }

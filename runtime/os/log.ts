@@ -4,10 +4,10 @@
 // No write ever blocks, because a blocked thread would keep the process from exiting. So a pipe is reopened in non-blocking mode for this node alone, which
 // affects neither its reader nor other writers.
 
-import { constants, openSync } from "node:fs";
+import { closeSync, constants, openSync, writeSync } from "node:fs";
 import pino from "pino";
 import { nowMs } from "./clock.ts";
-import { errorText, SystoleError, systemCode } from "./errors.ts";
+import { errorText, systemCode } from "./errors.ts";
 import { setNonBlocking } from "./native.ts";
 
 /** How long the final flush waits for a reader. */
@@ -27,6 +27,11 @@ export interface Log {
   flush(): void;
 }
 
+export interface ProcessLog extends Log {
+  /** Flushes, and writes the line before it returns. An ordinary write may still be in flight when the process exits. */
+  writeLast: Log["write"];
+}
+
 export interface LogOptions {
   readonly node: string;
   readonly level: LogLevel;
@@ -38,24 +43,52 @@ export interface LogOptions {
 }
 
 const STDERR = 2;
+const APPENDING = constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK;
+const FILE_MODE = 0o600;
 
-/** @throws SystoleError `directory-unwritable` when the file cannot be opened. */
-export function openLog(options: LogOptions): Log {
+/** A file that cannot be opened is replaced by stderr: the services matter more than the place of the log. */
+export function openLog({ file, ...options }: LogOptions): ProcessLog {
+  if (file === undefined) return createLog(options);
+
+  try {
+    closeSync(openFile(file));
+  } catch (error) {
+    const log = createLog(options);
+    const text = `The log file ${file} cannot be opened (${errorText(error)}), so the log goes to stderr. Create its directory or change "log.file", then restart the node.`;
+    log.write("error", text, { code: "directory-unwritable" });
+    return log;
+  }
+  return createLog({ file, ...options });
+}
+
+function createLog(options: LogOptions): ProcessLog {
   let flushUntilMs = Number.POSITIVE_INFINITY;
   let silent = false;
-  const stderr = options.file === undefined ? openStderr() : undefined;
-  const destination = openDestination(options, stderr, () => !silent && nowMs() < flushUntilMs);
+  const target = options.file ?? openStderr();
+  const destination = pino.destination({
+    dest: target,
+    sync: false,
+    append: true,
+    mode: FILE_MODE,
+    maxLength: MAX_BACKLOG_BYTES,
+    retryEAGAIN: () => !silent && nowMs() < flushUntilMs,
+  });
   // A closed pipe or a full disk must not stop the node; the next line retries.
   destination.on("error", () => {});
-  const stream =
-    options.format === "json" ? destination : { write: (line: string) => destination.write(humanLine(line)) };
-  const logger = pino(
-    { level: options.level, base: { node: options.node }, timestamp: pino.stdTimeFunctions.isoTime },
-    stream,
-  );
+
+  const write = writerOf(options, (line) => destination.write(line));
   return {
-    write(level, text, fields = {}) {
-      if (!silent && logger.isLevelEnabled(level)) logger[level](fields, options.redact?.(text) ?? text);
+    write(level, text, fields) {
+      if (!silent) write(level, text, fields);
+    },
+    writeLast(level, text, fields) {
+      this.flush();
+      try {
+        const descriptor = typeof target === "string" ? openFile(target) : target;
+        writerOf(options, (line) => writeSync(descriptor, line))(level, text, fields);
+      } catch {
+        // The disk is full, or nobody reads.
+      }
     },
     reopen() {
       if (options.file !== undefined && !silent) destination.reopen();
@@ -63,7 +96,7 @@ export function openLog(options: LogOptions): Log {
     flush() {
       if (silent) return;
       // A child that shares stderr may have made it blocking again.
-      if (stderr === STDERR) setNonBlocking(STDERR);
+      if (target === STDERR) setNonBlocking(STDERR);
       flushUntilMs = nowMs() + FLUSH_TIMEOUT_MS;
       try {
         destination.flushSync();
@@ -86,10 +119,14 @@ export function logFailedRequest(log: Log, request: string, error: unknown): voi
   log.write("error", text, { code: "internal-error" });
 }
 
+function openFile(file: string): number {
+  return openSync(file, APPENDING | constants.O_CREAT, FILE_MODE);
+}
+
 /** Opens stderr in non-blocking mode. */
 function openStderr(): number {
   try {
-    return openSync(`/proc/self/fd/${STDERR}`, constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK);
+    return openSync(`/proc/self/fd/${STDERR}`, APPENDING);
   } catch {
     // A socket, such as that of systemd's journal, cannot be reopened.
     setNonBlocking(STDERR);
@@ -97,22 +134,13 @@ function openStderr(): number {
   }
 }
 
-function openDestination(options: LogOptions, stderr: number | undefined, retryEAGAIN: () => boolean) {
-  try {
-    return pino.destination({
-      dest: stderr ?? options.file ?? STDERR,
-      sync: false,
-      append: true,
-      mode: 0o600,
-      maxLength: MAX_BACKLOG_BYTES,
-      retryEAGAIN,
-    });
-  } catch (error) {
-    throw new SystoleError(
-      "directory-unwritable",
-      `The log file ${options.file} cannot be opened, so the node does not start (${errorText(error)}). Create its directory, or set "log.file" to another.`,
-    );
-  }
+function writerOf({ node, level, format, redact }: LogOptions, emit: (line: string) => void): Log["write"] {
+  const stream = { write: (line: string) => emit(format === "json" ? line : humanLine(line)) };
+  const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, stream);
+
+  return (level, text, fields = {}) => {
+    if (logger.isLevelEnabled(level)) logger[level](fields, redact?.(text) ?? text);
+  };
 }
 
 const LEVEL_NAMES: Readonly<Record<number, string>> = { 20: "debug", 30: "info", 40: "WARN", 50: "ERROR" };

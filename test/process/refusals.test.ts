@@ -3,11 +3,12 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
+import { freePort } from "../free-port.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-refusals-"));
@@ -88,4 +89,16 @@ test("a state directory on a full disk", { timeout: WAIT_MS, skip: NO_NAMESPACES
   const { code, line } = await refusal({}, "size=4k,nr_inodes=3");
   assert.equal(code, 74);
   assert.match(line, /ENOSPC.*Free some space/);
+});
+
+test("an unforeseen failure at the start names its cause", { timeout: WAIT_MS }, async () => {
+  const stateDirectory = join(directory, "dangling");
+  mkdirSync(stateDirectory, { mode: 0o700 });
+  symlinkSync(join(directory, "absent/volume"), join(stateDirectory, "plugins"));
+  const nodes = [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port: await freePort() }] }];
+
+  const { code, line } = await refusal({ stateDirectory, nodes, socket: join(directory, "socket") });
+
+  assert.notEqual(code, 0);
+  assert.match(line, /dangling\/plugins/);
 });

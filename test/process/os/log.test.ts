@@ -1,7 +1,7 @@
 // Tests that logging never blocks a node, neither while it runs nor at exit.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -48,4 +48,33 @@ test("a renamed log file is reopened", async (t) => {
   log.reopen();
   log.write("info", "after");
   await holds(file, "after");
+});
+
+function stderrOf(file: string, statements: string): string {
+  const script = `
+    const { openLog } = await import(${JSON.stringify(LOG)});
+    const log = openLog({ node: "n1", level: "info", format: "json", file: ${JSON.stringify(file)} });
+    ${statements}`;
+  return spawnSync(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], { encoding: "utf8" })
+    .stderr;
+}
+
+function codesIn(text: string): string[] {
+  return text.split("\n").flatMap((line) => (line.startsWith("{") ? JSON.parse(line).code : []));
+}
+
+test("without the directory of its file, the log goes to stderr and says so", () => {
+  const stderr = stderrOf("/nonexistent/systole/log", 'log.write("info", "up", { code: "started" });');
+
+  assert.deepEqual(codesIn(stderr), ["directory-unwritable", "started"]);
+});
+
+test("the last line is in the file although the process dies at once", (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-log-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "log");
+
+  stderrOf(file, 'log.writeLast("error", "down", { code: "bug" }); process.kill(process.pid, "SIGKILL");');
+
+  assert.deepEqual(codesIn(readFileSync(file, "utf8")), ["bug"]);
 });
