@@ -160,7 +160,7 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
     for (const change of changesIn(course, then)) {
       const { unit, node } = change;
       const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
-      if (!unit.before.has(node) || course.unitsIn(then.subject, false).some(remains)) continue;
+      if (copiesOn(unit, node) !== 1 || course.unitsIn(then.subject, false).some(remains)) continue;
 
       const user = course
         .unitsIn(event.subject, false)
@@ -168,6 +168,11 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
       if (user !== undefined) yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
     }
   }
+}
+
+/** A node may have several histories of one anonymous clone. The stop of a surplus one leaves the other running. */
+function copiesOn({ instances }: Unit, node: Node): number {
+  return instances.filter(({ active }) => active.some((fact) => fact.node === node)).length;
 }
 
 function keepsRunning({ before, after, changes }: Unit, node: Node): boolean {

@@ -3,6 +3,7 @@
 import type { Node } from "../observe/state.ts";
 import { type Change, type Course, isArrival, type Unit } from "./course.ts";
 import type { Objection } from "./objection.ts";
+import { lacksQuorum } from "./permissions.ts";
 
 function needsFence({ primitive: { settings } }: Unit): boolean {
   return settings.requires === "fencing" || settings.requires === "unfencing";
@@ -20,6 +21,11 @@ function isShared({ service, primitive }: Unit): boolean {
 /** A clone's copy that starts where it is already adds no copy, and takes over from no other node. */
 function isRestartOfCopy({ unit, node }: Change): boolean {
   return isShared(unit) && unit.before.has(node);
+}
+
+/** A partition without quorum cannot fence, but may go on recovering what runs in it. */
+function isHeldWithoutQuorum({ cluster }: Course, { before }: Unit): boolean {
+  return lacksQuorum(cluster) && [...before.keys()].some(({ presence }) => presence === "online");
 }
 
 function namesOf(nodes: Iterable<Node>): string {
@@ -89,6 +95,7 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
       // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies in other guests are not a guest's to hold up.
       const isUnknown =
         !unit.before.has(change.node) &&
+        !isHeldWithoutQuorum(course, unit) &&
         node.kind === "member" &&
         !unit.instances.some(({ facts }) => facts.some((fact) => fact.node === node));
       const ranThere =

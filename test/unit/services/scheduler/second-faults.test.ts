@@ -105,3 +105,15 @@ test("the notification of a stop by fencing says so", () => {
   const keys = graph.synapses.flatMap(({ action }) => action.attributes["CRM_meta_notify_key_operation"] ?? []);
   assert.deepEqual(keys, ["stop", "stonith"]);
 });
+
+test("under freeze, a resource moves within the partition although a lost node has never reported on it", () => {
+  const lines = `nodes n1; node n2 standby; node n3 unclean; ${FROZEN}; primitive web; ran web start n2 0`;
+
+  assert.deepEqual(changesOf(lines), ["start web n1", "stop web n2"]);
+});
+
+test("a second history of a copy is stopped beneath a running dependent", () => {
+  const changes = changesOf(`nodes n1 n2; ${UNFENCED}; ${storage()}; ran lvm:5 start n1 0`);
+
+  assert.match(changes.join(), /^stop lvm(:5)? n1$/);
+});
