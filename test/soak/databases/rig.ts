@@ -47,6 +47,7 @@ export class Rig {
   /** Resolves when the database accepts writes. */
   async install(): Promise<void> {
     for (const machine of this.machines) await machine.addDisk();
+    await eventually(async () => !(await this.#check()).includes("CRITICAL"), "the fence device runs");
     this.#baseline = await this.#check();
     this.journal.note(`without the database: ${this.#baseline}`);
     await followRecipe(this.cluster, this.database.page);
