@@ -11,7 +11,7 @@ import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
 import { type Resource, treeOf } from "./resources.ts";
 import { clockText, durationText, resultName, statusName, zonedText } from "./results.ts";
-import { showsNode, showsResource, type View } from "./view.ts";
+import { showsHistory, showsNode, type View } from "./view.ts";
 
 interface ShownFailure {
   /** `web_monitor_10000`. */
@@ -45,7 +45,7 @@ export function shownFailures(cluster: Observation): ShownFailure[] {
 
 function failuresIn(view: View): ShownFailure[] {
   return shownFailures(view.cluster).filter(
-    ({ node, resource }) => showsNode(view, node) && showsResource(view, resource),
+    ({ node, resource }) => showsNode(view, node) && showsHistory(view, resource),
   );
 }
 

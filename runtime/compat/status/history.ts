@@ -12,7 +12,7 @@ import { type Item, type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
 import { findResource, type Resource, shownId, treeOf } from "./resources.ts";
 import { clockText, resultName } from "./results.ts";
-import { showsNode, showsResource, type View } from "./view.ts";
+import { showsHistory, showsNode, type View } from "./view.ts";
 
 interface HistoryOptions {
   /** Without it, only the fail counts. */
@@ -76,7 +76,7 @@ function isTelling(entry: Entry): boolean {
 function shownHistories(view: View, node: Node, { operations }: HistoryOptions) {
   if (!showsNode(view, node)) return [];
   return historiesOn(view.cluster, node).flatMap((history) => {
-    if (!showsResource(view, history.owner)) return [];
+    if (!showsHistory(view, history.owner)) return [];
     if (!operations) return history.failCount > 0 ? [{ ...history, entries: [] }] : [];
     const entries = entriesOf(history.element).filter(isTelling);
     return entries.length > 0 ? [{ ...history, resource: shownId(history.owner), entries }] : [];

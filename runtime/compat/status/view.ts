@@ -83,6 +83,13 @@ export function showsResource(view: View, resource: Resource): boolean {
   return resource.instance === undefined ? isNamed(view, root) : containsNamed(view, root);
 }
 
+/** A filter that names a member of a group leaves out the history of the other members. */
+export function showsHistory(view: View, resource: Resource): boolean {
+  const root = rootOf(view.cluster, resource);
+  if (root.definition.kind !== "group") return showsResource(view, resource);
+  return isNamed(view, resource) || isNamed(view, root);
+}
+
 /** The top-level resources of a resource list. */
 export function listedResources(view: View): Resource[] {
   const { cluster } = view;

@@ -86,6 +86,14 @@ test("sections are selected from left to right", async () => {
   assert.deepEqual(out.match(/desk|basket|till|web/g), ["desk", "basket"]);
 });
 
+test("the operations of one member of a group are listed without those of the others", async () => {
+  const listed = async (id: string) =>
+    (await onFile(`-1 --include none,operations --resource ${id}`)).out.match(/\w+(?=: migration-threshold)/g);
+
+  assert.ok((await listed("desk"))?.includes("basket"));
+  assert.ok(!(await listed("till"))?.includes("basket"));
+});
+
 test("a ban by a rule is listed for each node, under the id of the rule", async () => {
   const ban = `<constraints><rsc_location id="fence" rsc="database-clone"><rule id="fence-rule" role="Master" score="-INFINITY">
     <expression id="e" attribute="#uname" operation="ne" value="n1"/></rule></rsc_location></constraints>`;
