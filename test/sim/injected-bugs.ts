@@ -184,7 +184,7 @@ const upgradesWithoutProbes = (dials: Dials): Dials => ({
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
-/** Frozen minorities last long, and their services fail, so that their plans move some from one node to another. */
+/** Frozen minorities last long, and their services fail, so that their plans restart some. */
 const frozenMinorities = (dials: Dials): Dials => ({
   ...quiet(dials),
   primitives: 8,
