@@ -12,6 +12,7 @@ import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
+import { rosterOf } from "../model/records/roster.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
@@ -94,7 +95,12 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
   const all: Omit<QuorumNode, "votes">[] = [...nodes, ...others.map((id) => ({ id, name: `node ${id}` }))].sort(
     (a, b) => a.id - b.id,
   );
-  return all.map((node) => ({ ...node, votes: committed.get(node.id) ?? 0 }));
+  const removed = new Set(rosterOf(cib)?.removed.map(({ id }) => id));
+  return all.map((node) => ({
+    ...node,
+    votes: committed.get(node.id) ?? 0,
+    ...(removed.has(node.id) && { isRemoved: true }),
+  }));
 }
 
 /** Refuses a change of more than one vote. */

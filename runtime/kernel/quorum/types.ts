@@ -10,6 +10,8 @@ export interface QuorumNode {
   readonly votes: number;
   /** Its location in the configuration file, for messages; absent if only the CIB lists it. */
   readonly place?: string;
+  /** It was removed from the cluster and cannot return. Its vote counts until the log takes that away, too. */
+  readonly isRemoved?: boolean;
 }
 
 /** Quorum options, named as in Corosync's votequorum. */

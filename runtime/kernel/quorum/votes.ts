@@ -152,7 +152,9 @@ function startObstacle(
   if (hasRunningMember(view) || isOverridden(view, states)) return undefined;
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
-  const absent = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
+  const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
+  // A removal may be uncommitted, so only a majority may rely on it: a minority could lack what the removed node has acknowledged since.
+  const absent = count.votes * 2 > config.nodeVotes ? voters.filter(({ isRemoved }) => isRemoved !== true) : voters;
   if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +

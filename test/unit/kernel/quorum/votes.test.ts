@@ -179,6 +179,21 @@ describe("two nodes", () => {
 });
 
 describe("start of the whole cluster", () => {
+  it("waits for a removed node whose vote still counts only if the others are no majority", () => {
+    const withLastRemoved = (settings: QuorumConfig) => ({
+      ...settings,
+      nodes: settings.nodes.map((node) => ({ ...node, isRemoved: node === settings.nodes.at(-1) })),
+    });
+    const three = config(3, { waitForAll: true });
+    const two = config(2, { twoNode: true, waitForAll: true });
+    const isQuorate = (settings: QuorumConfig, ids: number[]) =>
+      evaluateQuorum(settings, view(ids, false), states(ids, ids)).quorate;
+
+    assert.equal(isQuorate(three, [1, 2]), false);
+    assert.equal(isQuorate(withLastRemoved(three), [1, 2]), true);
+    assert.equal(isQuorate(withLastRemoved(two), [1]), false);
+  });
+
   it("needs a majority of intact stores, or the named command", () => {
     const reported = (override: boolean) => [
       ...states([1], [1, 2, 3], { startOverride: override }),
