@@ -22,6 +22,8 @@ export interface Proposal extends ChangePart {
   readonly widens?: boolean;
   /** Proposals with the same key are mutually exclusive. */
   readonly instead?: string;
+  /** The node on which it clears failures. */
+  readonly cleansUp?: string;
 }
 
 /** A proposal with its cost: from 1 for transient state to 20 for a risk to data. */

@@ -81,7 +81,9 @@ export function smallestChange(search: ChangeSearch): SearchResult {
 
   const excerpt = search.excerpt ?? excerptsOf(cib)(resource);
   const neighbours = neighboursOf(excerpt.cib, resource);
-  const candidates = candidatesFor(excerpt.cib, neighbours, node, goal);
+  // A cleanup would hide the failure for which a node is being fenced, while the service may still run there.
+  const fenced = fencedNodes(plan);
+  const candidates = candidatesFor(excerpt.cib, neighbours, node, goal).filter(({ cleansUp }) => !fenced.has(cleansUp));
   const obstacle = candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib);
   if (obstacle !== undefined) return { none: obstacle };
 
@@ -118,6 +120,11 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const everywhere = onWhole?.(needed);
   const change = { edits: editsOf(needed), parts, effects: everywhere ?? trial(needed) ?? [] };
   return { change: excerpt.share === 1 || everywhere !== undefined ? change : { ...change, moreMayMove: true } };
+}
+
+function fencedNodes({ graph }: Schedule): ReadonlySet<string | undefined> {
+  const fences = graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed !== undefined);
+  return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }
 
 /** Ties between nodes depend on all resources, so those that an excerpt omits are placed where they work against the goal. */

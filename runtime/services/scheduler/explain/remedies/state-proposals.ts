@@ -52,19 +52,22 @@ function histories({ primitives }: Subject, state: Located | undefined): Located
   return below(state, HISTORIES).filter(({ attributes }) => isOf(primitives, attributes["id"]));
 }
 
-const cleanup = (id: string, node: string) => ["resource", "cleanup", id, "--node", node];
+function cleanup(edits: readonly CibEdit[], text: string, id: string, node: string): Proposal[] {
+  const proposals = propose(edits, text, ["resource", "cleanup", id, "--node", node]);
+  return proposals.map((proposal) => ({ ...proposal, cleansUp: node }));
+}
 
 export function clearFailCount(subject: Subject): Proposal[] {
   const { id, node } = subject;
   const edits = failCounts(subject, ofNode(subject)).map(deletion);
-  return propose(edits, `clear the fail-count of ${id} on ${node.name}`, cleanup(id, node.name));
+  return cleanup(edits, `clear the fail-count of ${id} on ${node.name}`, id, node.name);
 }
 
 /** A hard failure remains in the history. */
 export function clearHistory(subject: Subject): Proposal[] {
   const { id, node } = subject;
   const text = `correct what failed on ${node.name}, then clear the history of ${id} there`;
-  return propose(histories(subject, ofNode(subject)).map(deletion), text, cleanup(id, node.name));
+  return cleanup(histories(subject, ofNode(subject)).map(deletion), text, id, node.name);
 }
 
 /** Another resource's failure with on-fail=standby bans the node for as long as it is in the history. */
@@ -74,7 +77,7 @@ export function clearUnrelatedFailures(subject: Subject): Proposal[] {
   const proposals = below(ofNode(subject), HISTORIES).flatMap((history) => {
     const { id = "" } = history.attributes;
     if (isOf(related, id) || !history.children.some(isFailure)) return [];
-    return propose([deletion(history)], `clear the history of ${id} on ${name}`, cleanup(id, name));
+    return cleanup([deletion(history)], `clear the history of ${id} on ${name}`, id, name);
   });
   return proposals.slice(0, MAX_FAILED);
 }
@@ -93,7 +96,7 @@ export function clearFailedStops(subject: Subject): Proposal[] {
 
     const { id = "", uname = id } = state.attributes;
     const text = `clean up after the failed stop of ${subject.id} on ${uname}`;
-    return propose([...edits, ...failCounts(subject, state).map(deletion)], text, cleanup(subject.id, uname));
+    return cleanup([...edits, ...failCounts(subject, state).map(deletion)], text, subject.id, uname);
   });
 }
 

@@ -185,3 +185,19 @@ test("a cleanup is found in an old CIB, whose list of histories has an id", () =
   const { change } = smallestChange({ cib, resource: "web", node: "n1", schedule: planAt(NOW_EPOCH_SECONDS) });
   assert.equal(change?.parts[0]?.command, "systole resource cleanup web --node n1");
 });
+
+test("a cleanup after a failed stop is advised only if the node is not being fenced for it", () => {
+  const commandsWith = (fencing: string, node: string) => {
+    const cib = cibFromLines(`
+      property stonith-enabled=${fencing}
+      nodes n1 n2
+      <primitive id="power" class="stonith" type="systole:dummy"/>
+      <primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/>
+      ran web stop n1 1`);
+    const { change } = smallestChange({ cib, resource: "web", node, schedule: planAt(NOW_EPOCH_SECONDS) });
+    return change?.parts.map(({ command }) => command) ?? [];
+  };
+
+  assert.deepEqual(commandsWith("false", "n2"), ["systole resource cleanup web --node n1"]);
+  assert.deepEqual(commandsWith("true", "n1"), []);
+});
