@@ -1,6 +1,7 @@
 // Formats a clone as text: copies in an ordinary state are reduced to lists of nodes.
 
 import { compareNames } from "../../model/values/text.ts";
+import { unlistedGuests } from "../../services/scheduler/observe/inventory.ts";
 import type { Node } from "../../services/scheduler/observe/state.ts";
 import {
   hasFailed,
@@ -88,12 +89,12 @@ function stoppedLines(view: View, clone: Resource, ordinary: readonly Resource[]
   );
 }
 
-/** In an opt-in cluster, only the nodes where it has been probed. A bundle's nodes run nothing but its content. */
+/** In an opt-in cluster, only the nodes where it has been probed. A bundle's node counts only if it has a <node> element. */
 function candidateNodes({ cluster: { definitions, nodes, links } }: View, { instances }: Resource): Node[] {
   const probed = new Set(instances.flatMap(({ facts }) => facts.filter(({ known }) => known).map(({ node }) => node)));
+  const unlisted = unlistedGuests(definitions);
   return nodes.filter((node) => {
     if (!definitions.properties.symmetric) return probed.has(node);
-    const connection = links.get(node)?.connection;
-    return connection === undefined || (connection.service.definition.kind !== "bundle" && !connection.removed);
+    return !unlisted.has(node.name) && links.get(node)?.connection.removed !== true;
   });
 }

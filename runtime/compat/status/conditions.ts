@@ -2,6 +2,7 @@
 
 import { sameText } from "../../model/values/text.ts";
 import type { Primitive, Role } from "../../services/scheduler/define/definitions.ts";
+import { isInMembership } from "../../services/scheduler/observe/membership.ts";
 import { hasStandbyAttribute, roleOf } from "../../services/scheduler/observe/queries.ts";
 import type { Fact, Instance, Node, Observation } from "../../services/scheduler/observe/state.ts";
 import { isLimited, isStranded, type Resource, runningOn } from "./resources.ts";
@@ -10,8 +11,10 @@ export function findNode({ nodes }: Observation, name: string | undefined): Node
   return nodes.find((node) => sameText(node.name, name));
 }
 
-/** Includes a node that is still joining. */
-export const isOnline = ({ presence }: Node): boolean => presence !== "offline";
+/** Includes a node that is still joining, once it is in the membership. */
+export function isOnline({ presence, state }: Node): boolean {
+  return presence === "pending" ? isInMembership(state?.attributes["in_ccm"]) : presence === "online";
+}
 
 export const isInStandby = (node: Node): boolean => node.standby !== undefined || hasStandbyAttribute(node);
 
@@ -39,11 +42,13 @@ export function agentText({ agent }: Primitive): string {
   return [agent.class, agent.provider, agent.type].filter((part) => part !== undefined).join(":");
 }
 
-/** Where it is active, each node once. */
+/** Where it is active, each node once. The target of a migration that has failed to arrive comes before its source. */
 export function nodesOf({ instances }: Pick<Resource, "instances">): Node[] {
-  return [
-    ...new Set(instances.flatMap(({ facts }) => facts.flatMap(({ node, role }) => (role === "Stopped" ? [] : [node])))),
-  ];
+  const rank = ({ failures }: Fact): number => Number(!failures.some(({ operation }) => operation === "migrate_from"));
+  const active = instances.flatMap(({ facts }) =>
+    facts.filter(({ role }) => role !== "Stopped").sort((a, b) => rank(a) - rank(b)),
+  );
+  return [...new Set(active.map(({ node }) => node))];
 }
 
 /** An instance on a node that is known to be down counts only if the cluster has left it there. */
@@ -78,8 +83,12 @@ export function hasFailed(cluster: Observation, instance: Instance): boolean {
   });
 }
 
+/** A failed stop counts as ignored if the restart of the resource's host makes up for it. */
 export function hasIgnoredFailure({ facts }: Instance): boolean {
-  return facts.some(({ ignored }) => ignored !== undefined);
+  return facts.some(
+    ({ ignored, failed }) =>
+      ignored !== undefined || (failed?.recovery === "restart-host" && failed.failure.operation === "stop"),
+  );
 }
 
 export function isRemoved({ service, definition, instances }: Resource): boolean {

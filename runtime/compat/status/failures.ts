@@ -11,7 +11,7 @@ import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
 import { type Resource, treeOf } from "./resources.ts";
 import { clockText, durationText, resultName, statusName, zonedText } from "./results.ts";
-import { showsHistory, showsNode, type View } from "./view.ts";
+import { showsNode, type View } from "./view.ts";
 
 interface ShownFailure {
   /** `web_monitor_10000`. */
@@ -43,21 +43,23 @@ export function shownFailures(cluster: Observation): ShownFailure[] {
   return [...found.values()];
 }
 
+/** The filter must name the resource as the operation's key does. Its group or clone does not count. */
 function failuresIn(view: View): ShownFailure[] {
   return shownFailures(view.cluster).filter(
-    ({ node, resource }) => showsNode(view, node) && showsHistory(view, resource),
+    ({ key, node }) => showsNode(view, node) && (view.resources?.has(parseOperationKey(key)?.resource ?? "") ?? true),
   );
 }
 
 function sentence({ key, node, entry }: ShownFailure): string {
-  const { operation, intervalMs, result, status, epochSeconds } = entry;
+  const { resource, operation } = parseOperationKey(key) ?? {};
+  const { intervalMs, result, status, epochSeconds } = entry;
   const { "exit-reason": reason, "exec-time": execTime } = entry.element.attributes;
   const outcome =
     status === STATUS.done
       ? `returned '${resultName(result)}'${reason ? ` (${reason})` : ""}`
       : `could not be executed (${statusName(status)}${reason ? `: ${reason}` : ""})`;
   return [
-    parseOperationKey(key)?.resource,
+    resource,
     ...(intervalMs > 0 ? [`${durationText(intervalMs)}-interval`] : []),
     `${isProbe(entry) ? "probe" : operation} on ${node.name} ${outcome}`,
     ...(epochSeconds > 0 ? [`at ${clockText(epochSeconds)}`] : []),

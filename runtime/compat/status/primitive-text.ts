@@ -1,6 +1,6 @@
 // Formats the line of a primitive, and the remarks that groups and clones share with it.
 
-import { roleOf } from "../../services/scheduler/observe/queries.ts";
+import { copiesOf, roleOf } from "../../services/scheduler/observe/queries.ts";
 import type { Instance, Node } from "../../services/scheduler/observe/state.ts";
 import { exitText } from "../simulate/result-text.ts";
 import {
@@ -40,7 +40,7 @@ export function primitiveText(view: View, resource: Resource, place?: Place): st
   const { name = shownId(resource), node: placed } = place ?? { node: nodes[0] ?? pendingFact(instance)?.node };
   const node = isSingle ? (placed ?? lockNodeOf(resource)) : undefined;
   const words = [instance.removed ? "ORPHANED" : undefined, conditionText(view, instance), node?.name];
-  const probe = nodes.length === 0 ? probeText(view, [instance], node) : undefined;
+  const probe = nodes.length === 0 ? probeText(view, copiesOf(instance), node) : undefined;
   const description = isSingle ? undefined : instance.primitive.element.attributes["description"];
   return [
     `${name}\t(${agentText(instance.primitive)}):\t ${words.filter((word) => word !== undefined).join(" ")}`,

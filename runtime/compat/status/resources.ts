@@ -1,11 +1,12 @@
 // The resources of a cluster as the tree that Pacemaker's tools show, and the lookups in it.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import type { Definition } from "../../services/scheduler/define/definitions.ts";
-import { isFenceable } from "../../services/scheduler/observe/queries.ts";
+import { factOn, isFenceable } from "../../services/scheduler/observe/queries.ts";
 import type { Fact, Instance, Node, Observation, Row, Service } from "../../services/scheduler/observe/state.ts";
+import { listedRows } from "./copies.ts";
 
 /** A service, one copy of a cloned group, or an instance. */
 export interface Resource {
@@ -49,15 +50,19 @@ export function treeOf(cluster: Observation): Tree {
 
 const priorityOf = ({ definition }: Resource): number => definition.settings.priority;
 
-function buildTree({ services, nodes }: Observation): Tree {
-  const roots = services.map(serviceResource).sort((a, b) => priorityOf(b) - priorityOf(a));
+function buildTree(cluster: Observation): Tree {
+  const { definitions, services, nodes } = cluster;
+  const roots = services
+    .map((service) => serviceResource(cluster, service))
+    .sort((a, b) => priorityOf(b) - priorityOf(a));
   const all = roots.flatMap(withDescendants);
   const parents = new Map(all.flatMap((parent) => parent.children.map((child) => [child, parent] as const)));
 
   const subjects = new Map<Element, Subject>();
   const running = new Map<Node, Resource[]>(nodes.map((node) => [node, []]));
-  const positions = new Map(nodes.flatMap(({ state }) => historiesOf(state).map((history, at) => [history, at])));
-  const positionOf = ({ fact }: Subject): number => (fact.history && positions.get(fact.history)) ?? -1;
+  const states = childrenNamed(childNamed(definitions.cib, "status"), "node_state");
+  const positions = new Map<Element | undefined, number>(states.flatMap(historiesOf).map((one, at) => [one, at]));
+  const positionOf = (subject: Subject): number => positions.get(evidenceOf(subject)) ?? -1;
   const facts = all.flatMap((resource) => resource.instance?.facts.map((fact) => ({ resource, fact })) ?? []);
   for (const subject of facts.sort((a, b) => positionOf(a) - positionOf(b))) {
     const { resource, fact } = subject;
@@ -67,24 +72,36 @@ function buildTree({ services, nodes }: Observation): Tree {
   return { roots, all, parents, subjects, running };
 }
 
-function serviceResource(service: Service): Resource {
-  const { id, definition, rows } = service;
+/** The history that shows the resource on the node. For the target of an unfinished migration, it is that of the source. */
+function evidenceOf({ resource: { instance }, fact }: Subject): Element | undefined {
+  const migration = instance?.migrations.find(
+    ({ kind, target }) => target === fact.node && (kind === "half-done" || kind === "unconfirmed"),
+  );
+  return (instance && migration ? factOn(instance, migration.source) : fact)?.history;
+}
+
+function serviceResource(cluster: Observation, service: Service): Resource {
+  const { id, definition } = service;
+  const rows = listedRows(cluster, service);
   const instances = rows.flatMap((row) => row.instances);
   const [first] = instances;
   if (definition.kind === "primitive" && first !== undefined) return instanceResource(first);
 
-  const children = childrenOf(service, instances);
+  const children = childrenOf(service, rows);
   return { id, definition, service, instances, children };
 }
 
-function childrenOf(service: Service, instances: readonly Instance[]): Resource[] {
-  const { definition, rows } = service;
+function childrenOf(service: Service, rows: readonly Row[]): Resource[] {
+  const { definition } = service;
   if (definition.kind === "clone" && definition.content.kind === "group") {
     return rows.map((row) => groupCopy(service, definition.content, row));
   }
   // A bundle's content follows all its implicit resources.
   const rank = ({ primitive }: Instance): number => Number(primitive.implicit === undefined);
-  return instances.toSorted((a, b) => rank(a) - rank(b)).map(instanceResource);
+  return rows
+    .flatMap((row) => row.instances)
+    .sort((a, b) => rank(a) - rank(b))
+    .map(instanceResource);
 }
 
 function groupCopy(service: Service, definition: Definition, { index, instances }: Row): Resource {

@@ -3,6 +3,7 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { NoQuorumPolicy } from "../../model/cib/properties.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
+import { isTrue } from "../../model/values/text.ts";
 import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
 import { isOnline } from "./conditions.ts";
 import { featureSetOf, nodeLabel } from "./nodes.ts";
@@ -48,6 +49,12 @@ const POLICY_TEXTS: Readonly<Record<NoQuorumPolicy, string>> = {
   fence: "Suicide",
 };
 
+/** A partition that has never had quorum does not fence itself. */
+function effectivePolicy({ quorate, definitions: { cib, properties } }: Observation): NoQuorumPolicy {
+  const hasHadQuorum = quorate || isTrue(cib.attributes["no-quorum-panic"]);
+  return properties.noQuorumPolicy === "fence" && !hasHadQuorum ? "stop" : properties.noQuorumPolicy;
+}
+
 const coordinatorOf = ({ nodes }: Observation): Node | undefined => nodes.find((node) => node.isCoordinator);
 
 /** That there is no coordinator is shown unasked. */
@@ -82,7 +89,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
     options: [
       `STONITH of failed nodes ${properties.fencingEnabled ? "enabled" : "disabled"}`,
       `Cluster is ${properties.symmetric ? "symmetric" : "asymmetric"}`,
-      `No quorum policy: ${POLICY_TEXTS[properties.noQuorumPolicy]}`,
+      `No quorum policy: ${POLICY_TEXTS[effectivePolicy(cluster)]}`,
     ],
   };
   return listOf(
@@ -104,6 +111,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
   const coordinator = coordinatorOf(cluster);
   const { time = "", user = "", client = "", origin = "" } = provenance.change;
   const { total, disabled, blocked } = countInstances(cluster);
+  const policy = effectivePolicy(cluster);
   const present = coordinator && {
     version: provenance.version ?? "",
     name: coordinator.name,
@@ -126,7 +134,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
       element("cluster_options", {
         "stonith-enabled": `${properties.fencingEnabled}`,
         "symmetric-cluster": `${properties.symmetric}`,
-        "no-quorum-policy": properties.noQuorumPolicy === "fence" ? "suicide" : properties.noQuorumPolicy,
+        "no-quorum-policy": policy === "fence" ? "suicide" : policy,
         "maintenance-mode": `${properties.maintenance}`,
         "stop-all-resources": `${properties.stopAll}`,
         "stonith-timeout-ms": `${parseIntervalMs(properties.fencingTimeout)}`,
@@ -147,8 +155,9 @@ export function simpleStatus(cluster: Observation): string {
   const offline = cluster.nodes.flatMap((node) => (isOnline(node) ? [] : [`offline node: ${node.name}`])).join(" ");
   const warnings = [...(coordinatorOf(cluster) === undefined ? ["No DC"] : []), ...(offline === "" ? [] : [offline])];
   if (warnings.length > 0) return `CLUSTER WARN: ${warnings.join(", ")}`;
-  const standby = online.filter((node) => node.standby).length;
-  const maintenance = online.filter((node) => node.maintenance && !node.standby).length;
+  const isIdle = (node: Node): boolean => node.standby !== undefined || node.presence === "pending";
+  const standby = online.filter(isIdle).length;
+  const maintenance = online.filter((node) => node.maintenance && !isIdle(node)).length;
   const parts = [
     `${counted(online.length - standby - maintenance, "node")} online`,
     ...(standby > 0 ? [counted(standby, "standby node")] : []),

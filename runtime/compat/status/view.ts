@@ -108,14 +108,9 @@ export function shownMembers(view: View, group: Resource): Resource[] {
   });
 }
 
-/** A copy beyond clone-max that has stopped. */
-function isLeftover(copy: Resource): boolean {
-  return isRemoved(copy) && nodesOf(copy).length === 0;
-}
-
 export function shownCopies(view: View, clone: Resource): Resource[] {
   const matches = isNamed(view, clone) ? showsResource : containsNamed;
-  return clone.children.filter((copy) => !isLeftover(copy) && !runsElsewhere(view, copy) && matches(view, copy));
+  return clone.children.filter((copy) => !runsElsewhere(view, copy) && matches(view, copy));
 }
 
 export interface ShownReplica {

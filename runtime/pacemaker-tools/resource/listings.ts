@@ -2,7 +2,7 @@
 
 import { agentText, isOnline } from "../../compat/status/conditions.ts";
 import { recordedNodes } from "../../compat/status/history.ts";
-import { outlineLines } from "../../compat/status/outline.ts";
+import { type Item, outlineLines } from "../../compat/status/outline.ts";
 import { primitiveText } from "../../compat/status/primitive-text.ts";
 import { resourceItems, resourceSection } from "../../compat/status/resource-text.ts";
 import { resourceElements, resourceListElements } from "../../compat/status/resource-xml.ts";
@@ -43,14 +43,18 @@ export const queryXml: Handler = async (call) => {
   const number = resource.id.slice(resource.id.lastIndexOf(":") + 1);
   const xml = formatXml(isInstance ? withInstanceNumber(config, number) : config, INDENTED);
   const view = viewOf(cluster, { inactive: false });
-  // Pacemaker leaves out the header of a group or clone here.
-  const items = resourceItems(view, resource).flatMap((item) => (typeof item === "string" ? [item] : item.items));
+  const items = withoutHeaders(resourceItems(view, resource));
   if (call.isXml) {
     const state = resourceElements(view, resource).flatMap((one) => formatXml(one, INDENTED).trimEnd().split("\n"));
     call.printLines(parentElement("resource_config", {}, [...state, `<xml>${cdata(xml)}</xml>`]));
-  } else call.printLines([...outlineLines(items), "Resource XML:", xml.trimEnd()]);
+  } else call.printLines([...items, "Resource XML:", xml.trimEnd()]);
   return "ok";
 };
+
+/** Pacemaker leaves out the headers of groups and clones here. */
+function withoutHeaders(items: readonly Item[]): string[] {
+  return items.flatMap((item) => (typeof item === "string" ? [item] : withoutHeaders(item.items)));
+}
 
 function withInstanceNumber(config: Element, clone: string): Element {
   if (config.name !== "primitive" && config.name !== "group") return config;

@@ -1,6 +1,7 @@
 // crm_resource: which resources there are, where they run, and the settings that hold them.
 
 import { findNode, lockNodeOf, nodesOf } from "../../compat/status/conditions.ts";
+import { recordedNodes } from "../../compat/status/history.ts";
 import { isUnique, type Resource, runningOn, treeOf } from "../../compat/status/resources.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -31,6 +32,15 @@ function copiesNamed(cluster: Cluster, named: Resource, id: string): readonly Re
   return isShared ? treeOf(cluster).all.filter(({ definition }) => definition === named.definition) : [named];
 }
 
+/** The nodes of a group or a bundle come in the order of the status section. */
+function placesOf(cluster: Cluster, resource: Resource): Node[] {
+  const nodes = nodesOf(resource);
+  if (resource.instance !== undefined) return nodes;
+
+  const recorded = recordedNodes(cluster);
+  return nodes.sort((a, b) => recorded.indexOf(a) - recorded.indexOf(b));
+}
+
 export const locate: Handler = async (call) => {
   const id = call.resourceId();
   const { cluster } = await readSnapshot(call.context);
@@ -38,7 +48,7 @@ export const locate: Handler = async (call) => {
   // The instances of a unique clone are different services.
   if (isUnique(named) && named.id !== id) throw resourceNotFound(id);
   const places = copiesNamed(cluster, named, id)
-    .flatMap((one) => nodesOf(one).map(({ name }) => ({ name, promoted: isPromoted(one) })))
+    .flatMap((one) => placesOf(cluster, one).map(({ name }) => ({ name, promoted: isPromoted(one) })))
     .reverse();
   if (call.isXml) {
     const nodes = places.map(({ name, promoted }) => textElement("node", promoted ? { state: "promoted" } : {}, name));

@@ -74,6 +74,11 @@ export function observeMembership(survey: Survey, node: NodeDraft): void {
   }
 }
 
+/** For the value of `in_ccm`. */
+export function isInMembership(recorded: string | undefined): boolean {
+  return isTrue(recorded) || Number(recorded) > 0;
+}
+
 function signsOf(survey: Survey, node: Node, state: Readonly<Record<string, string>>): Signs {
   const { properties, nowEpochSeconds } = survey.definitions;
   const { in_ccm: membership, crmd: manager, join, expected } = state;
@@ -89,7 +94,7 @@ function signsOf(survey: Survey, node: Node, state: Readonly<Record<string, stri
   const terminate = node.attributes.get("terminate");
   return {
     seen: membership !== undefined,
-    inMembership: isTrue(membership) || memberSince > 0,
+    inMembership: isInMembership(membership),
     managerUp,
     join,
     expectedUp: expected === "member",
