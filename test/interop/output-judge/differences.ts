@@ -29,85 +29,84 @@ export const RESPELLINGS: readonly { readonly reason: string; respell(text: stri
   },
 ];
 
+interface KnownDifference {
+  readonly reason: string;
+  readonly cases: readonly string[];
+  /** The outputs must be equal once these parts are removed from both. */
+  readonly parts: RegExp;
+}
+
 /** The status must be the one that Systole acts on, and Systole reads a CIB as 3.0.2 does. */
-export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cases: readonly string[] }[] = [
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     reason: "state: 2.1.5 ignores a <node_state> without uname, so a pending node is unclean",
     cases: ["node-pending-timeout", "pending-node-no-uname"],
+    parts: /^.*(Node node-2|<node name="node-2"|CLUSTER (OK|WARN)).*\n|\nMigration Summary:\n|^ *<node_history\/>\n/gm,
   },
   {
     reason: "state: 2.1.5 and 3.0 disagree on whether an expired stop failure blocks the resource",
     cases: ["expired-stop-1"],
+    parts: /, blocked|, 1 BLOCKED[^)]*| (blocked|managed)="\w+"/g,
   },
   {
-    reason: "state: 2.1.5 lists more stopped clone instances; ours are those of the 3.0.2 summary",
+    reason: "state: 2.1.5 lists a clone as stopped on an offline node that still has an instance; 3.0.2 does not",
     cases: ["stop-failure-no-quorum", "unmanaged-promoted"],
+    parts: /^ *\* Stopped: .*\n/gm,
   },
   {
-    reason: "layout: --locate lists the nodes of a bundle in another order, and each once; Systole runs no bundles",
-    cases: [
-      "bundle-probe-order-2",
-      "bundle-promoted-anticolocation-3",
-      "bundle-promoted-colocation-2",
-      "bundle-promoted-colocation-6",
-      "bundle-promoted-location-1",
-      "notify-behind-stopping-remote",
-    ],
+    reason: "state: after a failed migrate_to, 2.1.5 shows Stopped on the target, where the resource may be active",
+    cases: ["migrate-fail-7"],
+    parts: /(?<=test-vm\t.*\t )(Stopped|FAILED)|(?<=id="test-vm".*) (role|failed)="\w+"/g,
+  },
+  {
+    reason: "state: 2.1.5 marks a lost remote node with reconnect_interval as shutting down, although it is fenced",
+    cases: ["year-2038"],
+    parts: /(?<=unclean="true".*) shutdown="\w+"/g,
+  },
+  {
+    reason: "layout: tickets are listed by name; the order of 2.1.5 is neither that nor the order in the CIB",
+    cases: ["migrate-partial-4"],
+    parts: /^ *(<ticket |\* \S+: (granted|revoked)).*\n/gm,
   },
   {
     reason: "layout: --query-xml leaves out comments",
     cases: ["bug-lf-2508", "order-first-probes", "stonith-3"],
+    parts: /^ *<!--.*?-->\n/gms,
   },
   {
-    reason: "layout: --query-xml of a clone keeps the heading of each group instance",
-    cases: ["bug-1822", "cloned-group"],
+    reason: "defect: --locate of 2.1.5 names a node of an unmanaged bundle twice",
+    cases: ["bundle-probe-order-2"],
+    parts: /(?<=^(resource .*\n))\1/gm,
+  },
+  {
+    reason: "defect: in a clone that an LSB member makes anonymous, 2.1.5 numbers some members of the later copies",
+    cases: ["force-anon-clone-max", "promoted-ordering"],
+    parts: /(?<=dummy\d|apache2):1/g,
   },
   {
     reason: "defect: of a node's failures without operation_key, 2.1.5 keeps only the first",
-    cases: ["group9", "promoted-demote", "stonith-0"],
+    cases: ["group9", "promoted-demote"],
+    parts: /^ *(\* |<failure id=")bar-rsc7[ _]start.*\n|(?<=named_volgroup\t.*) \(not installed\) /gm,
   },
-  { reason: "defect: 2.1.5 escapes an exit reason twice in XML", cases: ["guest-host-not-fenceable"] },
+  {
+    reason:
+      "defect: 2.1.5 omits two failures without operation_key, and shows their resources on unclean nodes as Started",
+    cases: ["stonith-0"],
+    parts: /^ *(\* |<(resource|failure) id=")rsc_c001n0[57](?!:).*\n/gm,
+  },
+  {
+    reason: "defect: 2.1.5 escapes an exit reason twice in XML",
+    cases: ["guest-host-not-fenceable"],
+    parts: /(?<=&)amp;/g,
+  },
   {
     reason: "defect: for a failure without queue-time, the XML of 2.1.5 is not valid; ours says 0",
     cases: ["migrate-fail-8", "migrate-fail-9"],
+    parts: / queued="0" exec="0"/g,
   },
-  { reason: "defect: 2.1.5 shows a start as pending although a later stop has succeeded", cases: ["735"] },
   {
-    reason: "layout: 2.1.5 lists stopped instances beyond clone-max",
-    cases: [
-      "anon-instance-pending",
-      "bug-1572-1",
-      "bug-1685",
-      "bug-5059",
-      "bug-cl-5168",
-      "bug-lf-1852",
-      "bug-lf-2171",
-      "bug-lf-2544",
-      "clone-anon-dup",
-      "clone-anon-failcount",
-      "clone-requires-quorum",
-      "coloc-clone-stays-active",
-      "coloc-unpromoted-anti",
-      "colocate-primitive-with-clone",
-      "colocation-influence",
-      "colocation_constraint_stops_promoted",
-      "failcount",
-      "inc10",
-      "inc6",
-      "interleave-pseudo-stop",
-      "interleave-restart",
-      "interleave-stop",
-      "load-stopped-loop",
-      "novell-239082",
-      "probe-2",
-      "probe-3",
-      "probe-4",
-      "promoted-12",
-      "promoted-13",
-      "promoted-demote",
-      "promoted-dependent-ban",
-      "promoted-promotion-constraint",
-      "stonith-1",
-    ],
+    reason: "defect: 2.1.5 shows a start as pending although a later stop has succeeded",
+    cases: ["735"],
+    parts: /Starting( hadev2)?|Stopped/g,
   },
 ];

@@ -115,7 +115,10 @@ async function judgeCall(name: string, original: string, words: readonly string[
     outputs = { debian, ours: comparable(code, out) };
     if (outputs.ours === debian) return { outcome: reason };
   }
-  const known = KNOWN_DIFFERENCES.find(({ cases }) => cases.includes(name));
+  const { debian, ours } = outputs;
+  const known = KNOWN_DIFFERENCES.find(
+    ({ cases, parts }) => cases.includes(name) && debian.replace(parts, "") === ours.replace(parts, ""),
+  );
   return { outcome: known?.reason ?? UNEXPLAINED, outputs };
 }
 
