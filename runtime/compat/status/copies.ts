@@ -18,7 +18,8 @@ export function listedRows(cluster: Observation, service: Service): readonly Row
   );
 
   // The copies of a group show their numbers, so they stay in that order.
-  const ordered = definition.content.kind === "group" ? rows : rows.toSorted((a, b) => rankOf(a) - rankOf(b));
+  const ordered =
+    definition.content.kind === "group" ? rows : rows.toSorted((a, b) => rankOf(cluster, a) - rankOf(cluster, b));
   return [...ordered, ...added];
 }
 
@@ -30,11 +31,11 @@ function holdsOnlyFailCounts(row: Row): boolean {
   return row.surplus && isStopped(row) && facts.every(({ history }) => history === undefined);
 }
 
-/** A copy on a lost guest node follows the other active ones. */
-function rankOf(row: Row): number {
+/** A copy on a guest node whose machine has stopped follows the other active ones. */
+function rankOf({ links }: Observation, row: Row): number {
   if (row.surplus || isStopped(row)) return 2;
   const nodes = row.instances.flatMap(({ active }) => active.map(({ node }) => node));
-  return Number(nodes.some(({ kind, presence }) => kind === "guest" && presence === "offline"));
+  return Number(nodes.some((node) => links.get(node)?.host?.active.length === 0));
 }
 
 /** Old releases kept a numbered history for each copy. One that follows the active history on its node gets an orphan of its own. */

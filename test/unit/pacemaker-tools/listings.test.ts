@@ -95,15 +95,20 @@ test("a copy that requires no fencing is an orphan on a lost node", async () => 
   assert.deepEqual(await listed("fencing"), ["Started n1"]);
 });
 
-test("a copy on a lost guest node follows the other active ones", async () => {
-  const run = clusterOf(
-    primitive("vm1", { "remote-node": "g1" }) + primitive("vm2", { "remote-node": "g2" }) + clone(2, primitive("web")),
-    state("n1", [history("vm1", "start 1"), running("g1"), running("vm2"), running("g2")]),
-    state("g1", [running("web")], 'remote_node="true"'),
-    state("g2", [running("web")], 'remote_node="true"'),
-  );
+test("a copy on a guest node whose machine has stopped follows the other active ones", async () => {
+  const machines = primitive("vm1", { "remote-node": "g1" }) + primitive("vm2", { "remote-node": "g2" });
+  const order = async (machine: string) => {
+    const run = clusterOf(
+      machines + clone(2, primitive("web")),
+      state("n1", [machine, running("g1"), running("vm2"), running("g2")]),
+      state("g1", [running("web")], 'remote_node="true"'),
+      state("g2", [running("web")], 'remote_node="true"'),
+    );
+    return (await run(DETAILS)).match(/(?<=web\t.* )g\d/g);
+  };
 
-  assert.deepEqual((await run(DETAILS)).match(/(?<=web\t.* )g\d/g), ["g2", "g1"]);
+  assert.deepEqual(await order(stopped("vm1")), ["g2", "g1"]);
+  assert.deepEqual(await order(history("vm1", "start 1")), ["g1", "g2"]);
 });
 
 test("all stopped copies show that a probe has found no agent", async () => {
