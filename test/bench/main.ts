@@ -113,7 +113,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 };
 
 /** These measure only the built program. The others measure code that they import. */
-const PAIRED = ["cib", "detection", "failover", "footprint", "live", "monitors", "overload", "power-cut"];
+const PAIRED = ["cib", "detection", "failover", "footprint", "live", "monitors", "overload", "power-cut", "takeover"];
 
 const [name = "", ...options] = process.argv.slice(2);
 const chosen = BENCHMARKS[name];
