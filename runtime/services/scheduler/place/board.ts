@@ -2,6 +2,7 @@
 
 import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
@@ -64,12 +65,13 @@ export function sheetFor({ cluster, standing, sheets }: Board, party: Party): Sh
   return sheet;
 }
 
-/** The party's bonds at one end. The lead of a row also has those of its clone or bundle. */
+/** The party's bonds at one end. An instance that chooses a node also has those of its clone or bundle. */
 export function bondsAt(index: ReadonlyMap<Party, readonly Bond[]>, party: Party): readonly Bond[] {
   const direct = index.get(party) ?? NONE;
   if (!("row" in party) || party.service.pool === undefined) return direct;
   const shared = index.get(party.service);
-  return shared === undefined || leadOf(party.row) !== party ? direct : [...direct, ...shared];
+  if (shared === undefined) return direct;
+  return leadOf(party.row) === party || groupOf(party.service)?.colocated === false ? [...direct, ...shared] : direct;
 }
 
 export function nodeOf({ assignments }: Board, instance: Instance | undefined): Node | undefined {

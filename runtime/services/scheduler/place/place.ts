@@ -13,7 +13,7 @@ import { consult } from "./look-ahead.ts";
 import type { Assignment, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
-import { currentNodeOf, isPromoted, leadsOf, type Party, serviceOf } from "./rows.ts";
+import { choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
@@ -55,7 +55,7 @@ function placeAll(cluster: Cluster): { readonly board: Board; readonly precedenc
 }
 
 function followersOf({ dependent }: Bond): Instance[] {
-  return "row" in dependent ? [dependent] : leadsOf(dependent.rows);
+  return "row" in dependent ? [dependent] : choosersOf(dependent);
 }
 
 function startsAlone(board: Board, dependent: Instance, bond: Bond): boolean {

@@ -137,8 +137,6 @@ function limitsOf({ board, service, perNode }: Spread, counts: readonly number[]
 function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
   const { board, service, counts } = spread;
   const { node } = assignment;
-  const members = service.definition.kind === "clone" ? followersOf(lead) : [];
-  const limits = members.length > 0 ? limitsOf(spread, counts) : [];
 
   record(board, lead, assignment);
   if (node !== undefined) {
@@ -146,10 +144,22 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
     spread.vacancies -= 1;
   }
 
-  for (const member of members) {
+  for (const member of service.definition.kind === "clone" ? followersOf(lead) : []) {
     followRow(board, member);
-    record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member)));
+    const limits = limitsOf(spread, copyCounts(board, member));
+    record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member) ?? node));
   }
+}
+
+/** By `Node.index`. With collocated=false, they differ from the counts of the rows. */
+function copyCounts(board: Board, member: Instance): number[] {
+  const position = member.row.instances.indexOf(member);
+  const counts = board.cluster.nodes.map(() => 0);
+  for (const { instances } of member.service.rows) {
+    const node = nodeOf(board, instances[position]);
+    if (node !== undefined) counts[node.index] = (counts[node.index] ?? 0) + 1;
+  }
+  return counts;
 }
 
 function followersOf(lead: Instance): Instance[] {

@@ -1,5 +1,7 @@
 // The parts of a row: which instance chooses its node, and which ones take a role.
 
+import { flatMap } from "../../../kernel/objects.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Instance, Node, Row, Service } from "../observe/state.ts";
 
 /** What has scores: an instance, or a clone or bundle as a whole. */
@@ -16,6 +18,11 @@ export function leadOf({ instances }: Row): Instance | undefined {
 
 export function leadsOf(rows: readonly Row[]): Instance[] {
   return rows.map(leadOf).filter((lead) => lead !== undefined);
+}
+
+/** The instances that choose a node: the leads, or every member of a group with collocated=false. */
+export function choosersOf(service: Service): Instance[] {
+  return groupOf(service)?.colocated === false ? flatMap(service.rows, (row) => row.instances) : leadsOf(service.rows);
 }
 
 /** The configured instances, without those that a bundle implies. Only they are promoted. */

@@ -2,12 +2,12 @@
 
 import { append, flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import { neverFences, splitRows } from "../compile/accidents.ts";
+import { groupOf, neverFences, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Location, Subject, TicketDependency } from "../compile/cluster.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
-import { currentNodeOf, isContent, leadsOf, type Party } from "./rows.ts";
+import { choosersOf, currentNodeOf, isContent, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -50,17 +50,11 @@ function locatedBy({ service, definition, whole, rows }: Subject): readonly Part
     return rows.flat().filter(({ primitive }) => primitive === definition);
   }
   if (whole) return locatedIn(service);
-  return rows.flatMap((row) => (row[0] !== undefined && isColocated(service) ? [row[0]] : row));
+  return groupOf(service)?.colocated === false ? rows.flat() : rows.flatMap((row) => row.slice(0, 1));
 }
 
 function locatedIn(service: Service): readonly Party[] {
-  const instances = isColocated(service) ? leadsOf(service.rows) : flatMap(service.rows, (row) => row.instances);
-  return service.pool === undefined ? instances : [service, ...instances];
-}
-
-function isColocated({ definition }: Service): boolean {
-  const content = definition.kind === "clone" ? definition.content : definition;
-  return content.kind !== "group" || content.colocated;
+  return service.pool === undefined ? choosersOf(service) : [service, ...choosersOf(service)];
 }
 
 function addForPromotion(terms: Terms, { service, whole, rows }: Subject, term: Term): void {

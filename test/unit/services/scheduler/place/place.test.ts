@@ -25,6 +25,29 @@ test("the last tie-break compares names as text", () => {
   assert.equal(placed(["nodes n9 n10", "primitive web"])("web").node?.name, "n10");
 });
 
+const LOOSE_CLONE = [
+  ...["nodes n1 n2 n3", "primitive a", "primitive b"],
+  ...["group g of a b collocated=false", "clone gs of g"],
+];
+
+function nodesOfCopies(lines: readonly string[], id: string): string[] {
+  const assignmentOf = placed(lines);
+  return [0, 1, 2].flatMap((copy) => assignmentOf(`${id}:${copy}`).node?.name ?? []).sort();
+}
+
+test("every member of a cloned group with collocated=false follows the clone's colocations", () => {
+  const nodesUnder = (score: string) =>
+    nodesOfCopies([...LOOSE_CLONE, "primitive db", "location db on n2 100", `colocate gs with db ${score}`], "b");
+
+  assert.deepEqual(nodesUnder("INFINITY"), ["n2"]);
+  assert.deepEqual(nodesUnder("-INFINITY"), ["n1", "n3"]);
+});
+
+test("clone-node-max limits each member of a cloned group with collocated=false", () => {
+  assert.deepEqual(nodesOfCopies([...LOOSE_CLONE, "ran a start n1 0", "ran b start n2 0"], "b"), ["n1", "n2", "n3"]);
+  assert.deepEqual(nodesOfCopies(LOOSE_CLONE, "b"), ["n1", "n2", "n3"]);
+});
+
 test("a primary avoids a node that its dependent cannot use, unless none would remain", () => {
   const pair = ["nodes n1 n2", "primitive db", "primitive ip", "colocate ip with db INFINITY"];
   const banned = [...pair, "location ip on n1 -INFINITY"];
