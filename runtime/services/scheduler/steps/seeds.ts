@@ -107,7 +107,7 @@ function frozen(goal: Goal, note: Note, { fences }: Situation): void {
   note(goal.promoted ? "no new promote" : "no promote", premise);
 }
 
-function quorum(goal: Goal, note: Note, { cluster, fences }: Situation): void {
+function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
   const policy = cluster.definitions.properties.noQuorumPolicy;
   const { instance } = goal;
   if (cluster.quorate || policy === "ignore" || instance.frozen !== undefined) return;
@@ -118,11 +118,6 @@ function quorum(goal: Goal, note: Note, { cluster, fences }: Situation): void {
 
   const mayStay = policy === "freeze" || (policy === "demote" && instance.service.pool?.promotable === true);
   if (!mayStay || !isActive(goal)) note("no start", premise);
-
-  // The other partition may be running its copies, and cannot be fenced from here. A restart in place adds none.
-  if (instance.active.some(({ node }) => node === goal.node)) return;
-  const isSplit = copiesOf(instance).some(({ active }) => active.some(({ node }) => unreachable(node, fences)));
-  if (isSplit) note("no new start", premise);
 }
 
 /** A guest node is fenced by stopping its host, and on-fail=restart-container asks for the same. */

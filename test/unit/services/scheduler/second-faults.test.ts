@@ -85,6 +85,13 @@ test("under freeze, a failed primary is promoted again beside a node that cannot
   ]);
 });
 
+test("under freeze, a failed copy is recovered on a better node beside one that cannot be fenced", () => {
+  const changes = changesOf(`nodes n1 n2; node n3 unclean; ${FROZEN}; primitive web; clone webs of web clone-max=2
+    location webs on n1 50; ran web start n2 0; ran web start n3 0; ran web monitor n2 1 10`);
+
+  assert.deepEqual(changes, ["start web n1", "stop web n2"]);
+});
+
 test("under freeze, a machine does not leave for a node whose storage cannot start", () => {
   assert.deepEqual(changesOf(`nodes n1 n2 n3; ${FROZEN}; ${storage()}; ${MACHINE}; location vm on n3 500`), []);
 });

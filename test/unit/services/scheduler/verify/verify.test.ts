@@ -257,6 +257,13 @@ ran cache start n2 193 op-status=-1 call-id=-1`;
   assert.deepEqual(operationsOf(verdictOn(lines, {}).graph), ["start cache n2"]);
 });
 
+test("under freeze, a clone gains no copy while another is on a node that cannot be fenced", () => {
+  const lines = `${LOST}\nnodes n3\nprimitive cache\nclone caches of cache\nran cache start n2 0`;
+  const overlooks = "cib have-quorum=0\nproperty no-quorum-policy=freeze\nran cache start n1 0";
+
+  assert.deepEqual(operationsOf(verdictOn(lines, { overlooks, forgets: ["recovery"] }).graph), ["stonith n1"]);
+});
+
 test("a group starts although a member is ordered after it", () => {
   const { graph } = verdictOn(`${PAIR}\ngroup g of a b\norder g then a symmetrical=false`, {});
 
