@@ -4,7 +4,7 @@ import type { Cluster, Subject } from "../../../runtime/services/scheduler/compi
 import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { verify } from "../../../runtime/services/scheduler/verify/verify.ts";
-import { isEquivalent, type PlanDifferences } from "../../plan-equivalence.ts";
+import type { PlanDifferences } from "../../plan-equivalence.ts";
 import type { Outcome } from "./outcome.ts";
 
 /** Of the release's plan, only the actions that can run are compared. */
@@ -18,7 +18,6 @@ export interface Comparison extends PlanDifferences {
 
 /** The first that fits applies. docs/test-results.md describes them. */
 const CLASSES: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
-  "never-run": isEquivalent,
   housekeeping: (comparison) => differsOnlyIn(comparison, [isHousekeeping]),
   "false-notice": (comparison) => differsOnlyIn(comparison, [isHousekeeping, isFalseNotice]),
   "release-stuck": ({ isStuck }) => isStuck,

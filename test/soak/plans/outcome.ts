@@ -1,6 +1,6 @@
 // The effect of a plan on the services: what it changes, and what runs at its end.
 
-import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import type { Cluster } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import { type Change, Course, changesRole, isFence } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
@@ -38,6 +38,13 @@ export function outcomeOf(cluster: Cluster, graph: TransitionGraph): Outcome {
 function disturbs(action: GraphAction): boolean {
   const { kind, operation } = action;
   return (changesRole(action) && operation !== "reload-agent") || (kind === "cluster" && operation === "stonith");
+}
+
+/** No agent experiences an action that waits in a cycle, or for one that is missing. */
+export function withoutDeadActions(graph: Element): Element {
+  const runnable = new Set([...inRunningOrder(planSteps(graph)).values()].map(({ action }) => action));
+  const canRun = (synapse: Element) => childNamed(synapse, "action_set")?.children.some((it) => runnable.has(it));
+  return withChildren(graph, graph.children.filter(canRun));
 }
 
 /** The actions of a <transition_graph> that wait neither in a cycle nor for one that is missing. */

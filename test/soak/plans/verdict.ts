@@ -9,7 +9,7 @@ import { scheduleCluster } from "../../../runtime/services/scheduler/schedule.ts
 import { lacksQuorum } from "../../../runtime/services/scheduler/verify/permissions.ts";
 import { isEquivalent, planDifferences } from "../../plan-equivalence.ts";
 import { classOf } from "./classes.ts";
-import { outcomeOf, runnablePart } from "./outcome.ts";
+import { outcomeOf, runnablePart, withoutDeadActions } from "./outcome.ts";
 import type { Episode } from "./stories.ts";
 
 /** The verifier objects; an upgrade would disturb a settled cluster; a difference is in no class. */
@@ -29,7 +29,7 @@ export function judge({ cib, nowEpochSeconds, phase }: Episode, reference: Eleme
   if (objections.length > 0) return { verdict: "unsafe", details: objections };
 
   const plan = transitionElement(graph, 1);
-  const whole = planDifferences(reference, plan);
+  const whole = planDifferences(withoutDeadActions(reference), plan);
   if (isEquivalent(whole)) return whole.slower.length > 0 ? { verdict: "slower", details: whole.slower } : undefined;
 
   const { synapses, isStuck } = runnablePart(reference, lacksQuorum(cluster) && !isFrozenPartition(cluster));
