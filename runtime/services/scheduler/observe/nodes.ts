@@ -41,6 +41,12 @@ export function sortNodes(nodes: readonly NodeDraft[]): Node[] {
   return sorted;
 }
 
+/** The attributes of a remote or guest node without the transient ones. */
+export function lastingAttributes(definitions: Definitions, { id, name, kind }: NodeDraft): Node["attributes"] {
+  const element = configuredNodes(definitions.cib).find(({ attributes }) => attributes["id"] === id);
+  return attributesOf(definitions, { id, name, kind, element }, undefined, false);
+}
+
 /** By name in lower case. */
 function identify({ cib }: Definitions, connections: readonly Primitive[]): Map<string, Identity> {
   const identities = new Map<string, Identity>();

@@ -7,9 +7,9 @@ import { type Reader, readBareFailCounts, readHistories } from "./histories.ts";
 import { completeInstances } from "./instances.ts";
 import { takeInventory, unlistedGuests } from "./inventory.ts";
 import { observeMembership } from "./membership.ts";
-import { listNodes, sortNodes } from "./nodes.ts";
+import { lastingAttributes, listNodes, sortNodes } from "./nodes.ts";
 import { problemsOf } from "./problems.ts";
-import { findRemovedConnections, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
+import { findRemovedConnections, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation } from "./state.ts";
 import { distrust, type NodeDraft, type Survey } from "./survey.ts";
 import { ticketsOf } from "./tickets.ts";
@@ -41,6 +41,8 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
     for (const [node, link] of linksOf(inventory, new Map(tier.map((node) => [node.name, node])))) {
       links.set(node, link);
       observeLink(survey, node, link);
+      // No fence has erased what it reported before it went away, such as a promotion score.
+      if (!properties.fencingEnabled && !isConnected(link)) node.attributes = lastingAttributes(definitions, node);
     }
     readHistories(reader, tier);
   }
