@@ -37,7 +37,7 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   if (best.length === 1) return { node: first, role, terms, scores, why: { kind: "best-score" } };
 
   const rules = tieRules(board, instance, totalOn(sheet, first), preferred, roomiest);
-  const { node, why } = breakTie(nodes, best, rules);
+  const { node, why } = breakTie(board, best, rules);
 
   const current = definitions.properties.placement === "balanced" ? restingNodeOf(instance) : undefined;
   if (node !== undefined && current !== undefined && current !== node && cycleWith(node, best, rules).has(current))
@@ -58,7 +58,7 @@ export function favourites(board: Board, instance: Instance, sheet: Sheet): Node
   if (best.length < 2) return best;
 
   const rules = tieRules(board, instance, 0);
-  return [...cycleWith(breakTie(nodes, best, rules).node, best, rules)];
+  return [...cycleWith(breakTie(board, best, rules).node, best, rules)];
 }
 
 function reasonToStop({ cluster }: Board, instance: Instance): Source | undefined {
@@ -103,36 +103,37 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
   ];
 }
 
-/** Comparisons of capacity are not transitive, so the order of the matches counts: all nodes play a knockout by name. */
-function breakTie(nodes: readonly Node[], tied: readonly Node[], rules: TieRules): Pick<Assignment, "node" | "why"> {
-  const contenders = new Array<Node | undefined>(nodes.length);
-  for (const node of tied) contenders[node.index] = node;
+/** Positive if the left node is better. */
+function compareBy(rules: TieRules, left: Node, right: Node): number {
+  for (const { compare } of rules) {
+    const lead = compare(left, right);
+    if (lead !== 0) return lead;
+  }
+  return 0;
+}
+
+function breakTie({ cluster }: Board, tied: readonly Node[], rules: TieRules): Pick<Assignment, "node" | "why"> {
+  // Comparisons of capacity are not transitive, so the method decides. Earlier releases sort all nodes, in name order.
+  const bestFirst = (left: Node, right: Node) =>
+    Number(tied.includes(right)) - Number(tied.includes(left)) || compareBy(rules, right, left);
+  const isBalanced = cluster.definitions.properties.placement === "balanced";
+  const finalists = isBalanced ? cluster.nodes.toSorted(bestFirst).slice(0, 2) : tied;
 
   let why: Source = { kind: "best-score" };
-
-  const winnerOf = (from: number, to: number): Node | undefined => {
-    if (to - from === 1) return contenders[from];
-    const middle = from + Math.floor((to - from) / 2);
-    const left = winnerOf(from, middle);
-    const right = winnerOf(middle, to);
-    if (left === undefined || right === undefined) return left ?? right;
-
+  const node = finalists.reduceRight((right, left) => {
     const rule = rules.find(({ compare }) => compare(left, right) !== 0);
     const leftWins = (rule?.compare(left, right) ?? 1) > 0;
     why = { kind: "tie", rule: rule?.name ?? "name", rival: leftWins ? right : left };
     return leftWins ? left : right;
-  };
-
-  const node = winnerOf(0, nodes.length);
+  });
   return { node, why };
 }
 
 /** The winner, and the nodes that beat it, directly or not. None of them is the best, so an instance stays as it is. */
 function cycleWith(winner: Node | undefined, tied: readonly Node[], rules: TieRules): ReadonlySet<Node> {
-  const beats = (left: Node, right: Node) => (rules.map(({ compare }) => compare(left, right)).find(Boolean) ?? 0) > 0;
-
   const cycle = new Set(tied.filter((node) => node === winner));
-  for (const node of cycle) for (const other of tied) if (!cycle.has(other) && beats(other, node)) cycle.add(other);
+  for (const node of cycle)
+    for (const other of tied) if (!cycle.has(other) && compareBy(rules, other, node) > 0) cycle.add(other);
   return cycle;
 }
 

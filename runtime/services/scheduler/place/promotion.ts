@@ -50,7 +50,8 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
     Number(isFrozenPartition(board.cluster) && candidate.members.some(isPromoted)),
     scoreOf(candidate),
     Number(candidate.members.some(isPromoted)),
-    Number(candidate.lead.active.length > 0),
+    // A copy in a guest that is fenced has to start again.
+    Number(candidate.lead.active.some(({ node }) => !board.cluster.distrusted.has(node))),
     candidate.fitness,
     -turnOf(board, candidate.lead),
   ];

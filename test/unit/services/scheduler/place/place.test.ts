@@ -126,3 +126,41 @@ test("a copy that is advised against every node stays where it is", () => {
   ]);
   assert.equal(assignmentOf("web:0").node?.name, "n1");
 });
+
+test("among capacities that beat each other in a cycle, the node of the earlier releases wins", () => {
+  const capacities = [
+    [4, 8],
+    [6, 7],
+    [5, 8],
+    [2, 10],
+  ];
+  const nodes = capacities.map(([cpu, memory], index) => `node n${index + 1} utilization cpu=${cpu} memory=${memory}`);
+
+  assert.equal(placed([...nodes, "property placement-strategy=balanced", "primitive web"])("web").node?.name, "n1");
+});
+
+const GUEST_DATABASE = [
+  ...["nodes n2", "primitive vm remote-node=guest", "primitive db", "clone dbs of db promotable=true"],
+  ...["state guest remote_node=true in_ccm=true", "ran db start n2 0", "ran db start guest 0"],
+];
+
+test("of equal candidates, a healthy copy is promoted rather than one in a guest that is fenced", () => {
+  const assignmentOf = placed([
+    ...GUEST_DATABASE,
+    ...["property stonith-enabled=true", "primitive power stonith:fence_dummy", "node n1 unclean"],
+    ...["ran vm start n1 0", "ran guest start n1 0", "score master-db n2 10", "score master-db guest 10"],
+    ...["primitive rival", "location rival on n2 INFINITY", "colocate dbs with rival -5"],
+  ]);
+
+  const primary = ["db:0", "db:1", "db:2"].map(assignmentOf).find(({ role }) => role === "Promoted");
+  assert.equal(primary?.node?.name, "n2");
+});
+
+test("without fencing, the promotion score that a stopped guest has left behind does not count", () => {
+  const assignmentOf = placed([
+    ...GUEST_DATABASE.filter((line) => !line.startsWith("ran ")),
+    "score master-db guest 10",
+  ]);
+
+  assert.deepEqual([assignmentOf("db:0").role, assignmentOf("db:1").role], ["Unpromoted", "Unpromoted"]);
+});
