@@ -17,7 +17,8 @@ export interface Outlook {
 
 export function outlookOf(cluster: Cluster, placement: Placement, steps: Steps): Outlook {
   const fenced = new Set(steps.nodeSteps.flatMap(({ operation, node }) => (operation === "fence" ? node : [])));
-  const isReachable = (node: Node) => node.presence === "online" && !cluster.distrusted.has(node) && !fenced.has(node);
+  const isReachable = (node: Node) =>
+    node.presence === "online" && !cluster.distrusted.has(node) && !fenced.has(node) && !isCutOff(cluster, node);
 
   const isLasting = (node: Node): boolean => {
     const connection = cluster.links.get(node)?.connection;
@@ -29,6 +30,12 @@ export function outlookOf(cluster: Cluster, placement: Placement, steps: Steps):
   const { nodes } = cluster;
   const reachable = new Set(nodes.filter(isReachable));
   return { cluster, placement, steps, reachable, lasting: new Set(nodes.filter(isLasting)) };
+}
+
+/** Its connection was on a member that is gone, and must not be recovered. */
+function isCutOff({ links }: Cluster, node: Node): boolean {
+  const connection = links.get(node)?.connection;
+  return connection?.frozen !== undefined && connection.active.some((fact) => fact.node.presence === "offline");
 }
 
 /** The history of a node that is being emptied is not compared with the configuration. */

@@ -37,7 +37,8 @@ function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fac
   if (fact.agentChanged === true) return isStopped(fact);
 
   // The record of a failure, such as the loss of its guest, is kept until its recovery has succeeded.
-  const isRecovering = ({ failed, node }: Fact) => (reachable.has(node) ? failed !== undefined : node.kind === "guest");
+  const isRecovering = ({ failed, node }: Fact) =>
+    failed !== undefined || (node.kind === "guest" && !reachable.has(node));
   if (instance.active.some(isRecovering)) return false;
 
   const isOrphan = instance.removed && instance.service.pool?.unique !== false;

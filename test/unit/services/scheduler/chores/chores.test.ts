@@ -67,3 +67,24 @@ test("an instance that was to be promoted but loses its prerequisite has its mon
   );
   assert.deepEqual(cancelled, ["db_monitor_11000 n1"]);
 });
+
+test("the history of a removed resource is kept everywhere until its failure on a node that is fenced is recovered", () => {
+  const lines = ["nodes n1 n2", "property stonith-enabled=true", "primitive power stonith:fence_dummy"];
+  const history = ["ran old monitor n1 7", "ran old start n2 0"];
+
+  assert.deepEqual(planned("delete", ...lines, ...history), ["old_delete_0 n1", "old_delete_0 n2"]);
+  assert.deepEqual(planned("delete", ...lines, ...history, "ran old stop n2 1"), []);
+});
+
+test("in maintenance, no monitor is cancelled behind a connection that was on a lost node", () => {
+  const cancellations = (state: string) =>
+    planned(
+      "cancel",
+      ...["nodes n1", `node n2 ${state}`, "property stonith-enabled=true maintenance-mode=true"],
+      ...["primitive far ocf:pacemaker:remote", "ran far start n2 0", "state far remote_node=true"],
+      ...["primitive web op monitor interval=10s", "ran web start far 0", "ran web monitor far 0 10"],
+    );
+
+  assert.deepEqual(cancellations("online"), ["web_monitor_10000 far"]);
+  assert.deepEqual(cancellations("unclean"), []);
+});
