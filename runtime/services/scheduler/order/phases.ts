@@ -3,7 +3,7 @@
 //   announcement -> pre-notifications -> entry -> steps -> completion -> post-notifications -> exit
 
 import { append, NONE } from "../../../kernel/objects.ts";
-import type { Verb } from "../compile/cluster.ts";
+import type { Event, Verb } from "../compile/cluster.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Agenda } from "./agenda.ts";
 import type { Draft } from "./draft.ts";
@@ -34,6 +34,8 @@ export class Phases {
   readonly #draft: Draft;
   readonly #agenda: Agenda;
   readonly #notifications = new Map<Scope | undefined, Notification[]>();
+  /** The interleaved clones whose prerequisites start somewhere. They count as started only after that. */
+  readonly #relays = new Set<Scope>();
   readonly #phases: Record<Verb, Map<Scope, Phase>> = {
     demote: new Map(),
     stop: new Map(),
@@ -46,6 +48,13 @@ export class Phases {
     this.#agenda = agenda;
     for (const chore of agenda.chores) {
       if (chore.kind === "notify") append(this.#notifications, scopes.poolOf(chore.instance), chore);
+    }
+
+    const occurs = ({ subject, verb }: Event) =>
+      subject.rows.some((row) => row.some((instance) => agenda.stepsOf(instance, verb).length > 0));
+    for (const { kind, direction, first, then } of agenda.cluster.orderings) {
+      const isPaired = kind === "mandatory" && direction === "as-written" && then.subject.service.pool?.interleave;
+      if (isPaired && then.verb === "start" && first.some(occurs)) this.#relays.add(scopes.ofSubject(then.subject));
     }
   }
 
@@ -72,7 +81,8 @@ export class Phases {
     const isEmpty = parts.length === 0 && notifications.length === 0;
     const isUnsettled = (instance: Instance) =>
       this.#agenda.isBlocked(instance, verb) || instance.active.some(({ pending }) => pending === verb);
-    if (isEmpty && !scope.instances.some(isUnsettled)) return IDLE;
+    const relays = verb === "start" && this.#relays.has(scope);
+    if (isEmpty && !relays && !scope.instances.some(isUnsettled)) return IDLE;
 
     const barrier = (point: keyof Phase) => [draft.barrier(`${scope.id}_${verb}_${point}`)];
     const entry = barrier("entry");

@@ -152,3 +152,21 @@ test("machines that swap their nodes still wait for the other stops that free th
   assert.ok(awaitedBy(plan, "migrate_to a").includes("stop y"));
   assert.ok(awaitedBy(plan, "migrate_to b").includes("stop x"));
 });
+
+test("an interleaved clone that starts nothing still makes its users wait for its prerequisite", () => {
+  const plan = planOf(`
+    nodes n1 n2
+    property stonith-enabled=false
+    primitive lock
+    clone locks of lock interleave=true
+    primitive fs
+    clone fss of fs interleave=true
+    location fss on n2 -INFINITY
+    primitive web
+    order locks then fss
+    order fss then web
+    ran lock start n1 0
+    ran fs start n1 0`);
+
+  assert.deepEqual(awaitedBy(plan, "start web"), ["start lock"]);
+});
