@@ -4,7 +4,7 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { announcedSteps, audienceOf } from "../chores/notifications.ts";
-import type { Cluster } from "../compile/cluster.ts";
+import type { Cluster, TicketDependency } from "../compile/cluster.ts";
 import type { Role, Values } from "../define/definitions.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
@@ -58,7 +58,14 @@ function isListedStop({ operation, implied, blocked, node }: RoleStep): boolean 
 }
 
 /** The nodes that the configuration considers for a service, whatever their scores. */
-function availableNodes({ definitions, nodes, links, locations }: Cluster, service: Service): readonly Node[] {
+function availableNodes(cluster: Cluster, service: Service): readonly Node[] {
+  const { definitions, nodes, links, locations, ticketDependencies } = cluster;
+
+  // A ticket that is withheld from the promoted role counts as a location on every node.
+  const isBarred = ({ subject, role, ticket }: TicketDependency) =>
+    subject.service === service && role === "Promoted" && (!ticket.granted || ticket.standby);
+  if (ticketDependencies.some(isBarred)) return nodes;
+
   const preferences = locations.filter(({ subject }) => subject.service === service);
   const exclusive = preferences.filter(({ discovery }) => discovery === "exclusive");
   const isOptIn = exclusive.length > 0 || !definitions.properties.symmetric;

@@ -63,8 +63,11 @@ function orderBeforeStarts({ agenda, draft, phases, scopes }: Context, probesOf:
 
     const containers = parts.filter((part) => part.kind === "instance").flatMap((part) => part.instances);
     const probes = containers.flatMap((container) => agenda.choresOf(container, "probe"));
-    const starts = containers.flatMap((container) => agenda.stepsOf(container, "start"));
-    draft.linkOnSameNode(probes, starts, "probe-before-start");
+    for (const start of containers.flatMap((container) => agenda.stepsOf(container, "start"))) {
+      const there = probes.filter(({ node }) => node === start.node);
+      draft.link(there, [start], "probe-before-start");
+      draft.link(there, agenda.stepsOf(start.instance, "stop"), "probe-before-restart");
+    }
   }
 }
 

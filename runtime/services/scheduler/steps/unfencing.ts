@@ -5,6 +5,7 @@ import type { Cluster } from "../compile/cluster.ts";
 import { unfencingDigests } from "../define/changes.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
+import { isContent } from "../place/rows.ts";
 import type { Fences } from "./fencing.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -21,7 +22,10 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
 
   const devices = cluster.instances.filter(({ primitive, removed }) => primitive.unfences && !removed);
   const hasOnlyDevices = cluster.instances.every(({ primitive }) => primitive.isFenceDevice);
-  const users = groupBy(cluster.instances.filter(needsUnfencing), (instance) => goals(instance).node);
+  const users = groupBy(
+    cluster.instances.filter(needsUnfencing),
+    (instance) => goals(instance).node ?? guestOf(cluster, instance),
+  );
   for (const node of cluster.nodes) {
     if (node.kind === "member" && (fences.has(node) || node.presence !== "online" || node.leaving)) continue;
 
@@ -32,6 +36,12 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
     if (why !== undefined) steps.set(node, { kind: "node", operation: "unfence", node, why });
   }
   return steps;
+}
+
+/** A replica's node is unfenced for its content even while its container has no node. */
+function guestOf({ nodes, links }: Cluster, instance: Instance): Node | undefined {
+  const isWanted = isContent(instance) && instance.primitive.settings.roleLimit !== "Stopped" && !instance.frozen;
+  return isWanted ? nodes.find((node) => links.get(node)?.connection.row === instance.row) : undefined;
 }
 
 /** The node was unfenced with other parameters, by its own record or by the device's history there. */

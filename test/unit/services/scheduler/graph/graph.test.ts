@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { TransitionRun } from "../../../../../runtime/services/controller/transition/run.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
+import { Precedence } from "../../../../../runtime/services/scheduler/verify/precedence.ts";
 import type { GraphAction, TransitionGraph } from "../../../../../runtime/services/transition.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
@@ -55,4 +56,38 @@ test("the fence of the lost node with the highest priority is delayed", () => {
   assert.deepEqual(fenceWith("ran db start n2 0"), ["15", true]);
   assert.deepEqual(fenceWith("ran db start n1 0"), ["0", true]);
   assert.deepEqual(fenceWith("ran db monitor n1 7"), ["0", undefined]);
+});
+
+const BUNDLE = ["primitive app", "bundle apps of app image=app replicas=1 network control-port=3123"];
+
+test("a ticket that is withheld from the promoted role makes every node available to notifications", () => {
+  const availableUnder = (role: string) => {
+    const graph = graphOf(
+      ...[UNFENCED, "nodes n1", ...BUNDLE, "primitive db", "clone dbs of db promotable=true notify=true"],
+      ...["ran db promote n1 0", "ticket site revoked", `needs dbs ticket site loss-policy=stop ${role}`],
+    );
+    return actionsOf(graph, "demote")[0]?.attributes["CRM_meta_notify_available_uname"];
+  };
+
+  assert.equal(availableUnder(""), "n1");
+  assert.equal(availableUnder("rsc-role=Promoted"), "apps-0 n1");
+});
+
+test("a replica's node is unfenced although its container has no node", () => {
+  const device = "primitive disk stonith:fence_scsi provides=unfencing";
+  const graph = graphOf("nodes n1", device, ...BUNDLE, "location apps on n1 -INFINITY");
+
+  const unfenced = actionsOf(graph, "stonith").map(({ node }) => node);
+  assert.deepEqual(unfenced.sort(), ["apps-0", "n1"]);
+});
+
+test("a container stops for a move only when the other replicas are probed on its target", () => {
+  const graph = graphOf(
+    ...[UNFENCED, "nodes n1", "node n2 standby", "bundle apps image=app replicas=2"],
+    ...["ran apps-docker-0 start n2 0 op-digest=-", "ran apps-docker-0 monitor n1 7", "ran apps-docker-1 monitor n2 7"],
+  );
+
+  const [stop] = actionsOf(graph, "stop");
+  const probe = actionsOf(graph, "monitor").find(({ operationKey }) => operationKey === "apps-docker-1_monitor_0");
+  assert.ok(stop && probe && new Precedence(graph.synapses).precedes(probe.id, stop.id));
 });
