@@ -1,6 +1,7 @@
 // The classes of differences from the release's plan. Each is a test of both plans, so that no seed is excused by name.
 
-import type { Cluster, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
+import { INFINITY } from "../../../runtime/model/values/score.ts";
+import type { Cluster, Colocation, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { verify } from "../../../runtime/services/scheduler/verify/verify.ts";
@@ -19,12 +20,13 @@ export interface Comparison extends PlanDifferences {
 /** The first that fits applies. docs/test-results.md describes them. */
 const CLASSES: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   housekeeping: (comparison) => differsOnlyIn(comparison, [isHousekeeping]),
-  "false-notice": (comparison) => differsOnlyIn(comparison, [isHousekeeping, isFalseNotice]),
+  "false-notice": (comparison) => differsOnlyIn(withoutNoticeWaits(comparison), [isHousekeeping, isFalseNotice]),
   "release-stuck": ({ isStuck }) => isStuck,
   repromotion: ({ ours, theirs }) => servesAsMuch(ours, theirs) && repromotions(ours) > repromotions(theirs),
   "needless-stop": (comparison) => differsOnlyIn(comparison, [stopsBesideFrozen]),
   "release-unsafe": (comparison) =>
-    [failsVerifier, addsPrimary, breaksOrder, usesDoomedConnection].some((fits) => fits(comparison)),
+    [failsVerifier, addsPrimary, breaksOrder, skipsRestart, usesDoomedConnection].some((fits) => fits(comparison)) ||
+    differsOnlyIn(comparison, [fetchesStray]),
   tie: (comparison) => choosesOtherNodes(comparison) || takesOtherTurns(comparison),
 };
 
@@ -60,6 +62,16 @@ function isFalseNotice({ theirs, missing }: Comparison, operation: string): bool
   const followsStops = verb === "stop" && operation.includes("notify_type=post");
   if (followsStops && steps.some(({ node }) => node.name === recipient)) return true;
   return steps.length === 0 && theirs.fenced === "";
+}
+
+/** A monitor begins after its clone's last notification, so it also waits for all that a false one waits for. */
+function withoutNoticeWaits(comparison: Comparison): Comparison {
+  const notices = comparison.missing.filter((operation) => isFalseNotice(comparison, operation));
+  const followsNotice = (wait: string) => {
+    const [, recipient] = / before monitor (.+)/.exec(wait) ?? [];
+    return notices.some((notice) => notice.startsWith(`notify ${recipient} (`));
+  };
+  return { ...comparison, unordered: comparison.unordered.filter((wait) => !followsNotice(wait)) };
 }
 
 /** With loss-policy=freeze, the release stops what is colocated with a clone that keeps running. */
@@ -100,6 +112,36 @@ function breaksOrder({ cluster, ours, theirs }: Comparison): boolean {
       does(outcome, base.verb, base.subject) && !does(outcome, user.verb, user.subject);
     return user.subject.rows.flat().some(({ active }) => active.length > 0) && strands(theirs) && !strands(ours);
   });
+}
+
+/** Without interleave, every copy of a clone depends on all of the one before it. The release restarts one of those, and only some dependents. */
+function skipsRestart({ cluster, ours, theirs }: Comparison): boolean {
+  const stops = ({ changes }: Outcome, { service }: Subject) =>
+    changes.filter(
+      ({ operation, unit, node }) => operation === "stop" && unit.service === service && unit.after.has(node),
+    ).length;
+
+  return cluster.orderings.some(({ kind, direction, first: [base], then }) => {
+    const needsAll =
+      kind === "mandatory" && direction === "as-written" && then.subject.service.pool?.interleave === false;
+    if (!needsAll || base?.subject.service.pool === undefined) return false;
+    return stops(theirs, base.subject) > 0 && stops(theirs, then.subject) < stops(ours, then.subject);
+  });
+}
+
+/** The release leaves a resource on a node without the primary that it must be with. This scheduler stops or moves it. */
+function fetchesStray({ cluster, theirs, extra }: Comparison, operation: string): boolean {
+  const [, id] = operation.split(" ");
+  const nodeName = theirs.copies.find((copy) => copy.startsWith(`${id} `))?.split(" ")[1];
+  const idsIn = ({ rows }: Subject) => rows.flat().map(({ primitive }) => primitive.id);
+
+  const isBroken = ({ score, dependent, primary, primaryRole }: Colocation) =>
+    score >= INFINITY &&
+    primaryRole === "Promoted" &&
+    primary.definition.kind === "clone" &&
+    idsIn(dependent).some((member) => member === id) &&
+    !idsIn(primary).some((member) => theirs.primaries.includes(`${member} ${nodeName}`));
+  return nodeName !== undefined && extra.includes(operation) && cluster.colocations.some(isBroken);
 }
 
 /** The release acts on a remote node before it has recovered the connection, or migrates into a guest before it stops that. */

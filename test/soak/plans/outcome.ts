@@ -16,6 +16,8 @@ export interface Outcome {
   readonly fenced: string;
   /** "RESOURCE NODE" for each copy at the end. */
   readonly copies: readonly string[];
+  /** Those of them that are promoted. */
+  readonly primaries: readonly string[];
   /** One entry for each copy at the end, and another for each primary. */
   readonly serving: readonly string[];
 }
@@ -28,11 +30,14 @@ export function outcomeOf(cluster: Cluster, graph: TransitionGraph): Outcome {
 
   const units = course.unitsOf(cluster.instances);
   const copies = units.flatMap(({ id, after }) => [...after.keys()].map(({ name }) => `${id} ${name}`));
+  const primaries = units.flatMap(({ id, after }) =>
+    [...after].flatMap(([{ name }, role]) => (role === "Promoted" ? `${id} ${name}` : [])),
+  );
   const serving = units.flatMap(({ id, after }) =>
     [...after.values()].flatMap((role) => (role === "Promoted" ? [id, `${id} primary`] : id)),
   );
 
-  return { graph, changes, disturbs: actions.some(disturbs), fenced: fenced.sort().join(), copies, serving };
+  return { graph, changes, disturbs: actions.some(disturbs), fenced: fenced.sort().join(), copies, primaries, serving };
 }
 
 function disturbs(action: GraphAction): boolean {

@@ -29,7 +29,8 @@ export function judge({ cib, nowEpochSeconds, phase }: Episode, reference: Eleme
   if (objections.length > 0) return { verdict: "unsafe", details: objections };
 
   const plan = transitionElement(graph, 1);
-  const whole = planDifferences(withoutDeadActions(reference), plan);
+  const written = planDifferences(reference, plan);
+  const whole = isEquivalent(written) ? written : planDifferences(withoutDeadActions(reference), plan);
   if (isEquivalent(whole)) return whole.slower.length > 0 ? { verdict: "slower", details: whole.slower } : undefined;
 
   const { synapses, isStuck } = runnablePart(reference, lacksQuorum(cluster) && !isFrozenPartition(cluster));
