@@ -28,7 +28,7 @@ export function goalsOf(cluster: Cluster, placement: Placement): Goals {
 function goalOf(cluster: Cluster, placement: Placement, instance: Instance): Goal {
   const { node, role = "Stopped" } = placement.assignments[instance.index] ?? {};
   const promoted = instance.active.some((fact) => fact.role === "Promoted");
-  const migration = node === undefined || isOnRemovedNode(cluster, instance) ? undefined : migrationTo(instance, node);
+  const migration = node === undefined || isOnUnfitNode(cluster, instance) ? undefined : migrationTo(instance, node);
   return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, migration };
 }
 
@@ -40,9 +40,10 @@ function copiesThatCount({ distrusted }: Cluster, { active, primitive }: Instanc
   return trusted.length === 0 ? active : trusted;
 }
 
-/** An agent cannot be relied on to migrate from a node that the configuration no longer knows. */
-function isOnRemovedNode({ links }: Cluster, { active, primitive }: Instance): boolean {
-  return primitive.settings.allowMigrate && active.some(({ node }) => links.get(node)?.connection.removed === true);
+/** An agent cannot be relied on to migrate from a node that is to be fenced, or that the configuration no longer knows. */
+function isOnUnfitNode({ links, distrusted }: Cluster, { active, primitive }: Instance): boolean {
+  const isUnfit = ({ node }: Fact) => distrusted.has(node) || links.get(node)?.connection.removed === true;
+  return primitive.settings.allowMigrate && active.some(isUnfit);
 }
 
 function migrationTo(instance: Instance, target: Node): Goal["migration"] {

@@ -52,9 +52,9 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
     return [{ ...whole, dependents: copiesBeneath(situation, whole.first, rowsOf(then)) }];
   if (direction !== "as-written") return [whole];
 
-  // A copy that starts on another node is of no concern to a resource that is not cloned.
+  // A clone's copy that starts on another node is of no concern to a resource that is not cloned. A bundle counts as a whole.
   const machine = machineOf(situation, whole.dependents);
-  const isLocal = isPool(event) && !isPool(then);
+  const isLocal = isPool(event) && event.subject.definition.kind === "clone" && !isPool(then);
   const triggers = flat(whole.first.filter((row) => !isLocal || machineOf(situation, row) === machine));
   const repeated: Dependency = repetition(whole, triggers);
   if (then.verb !== "start") return [whole, repeated];

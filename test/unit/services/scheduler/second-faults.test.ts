@@ -119,6 +119,22 @@ test("under freeze, a resource moves within the partition although a lost node h
   assert.deepEqual(changesOf(lines), ["start web n1", "stop web n2"]);
 });
 
+test("a resource restarts with the bundle that it is ordered after, although that runs on another node", () => {
+  const changes = changesOf(`nodes n1 n2; ${UNFENCED}; bundle apps image=app replicas=1; primitive web
+    order apps then web; location apps on n2 50; ran web start n1 0`);
+
+  assert.deepEqual(changes, ["start apps-docker-0 n2", "start web n1", "stop web n1"]);
+});
+
+test("a migration is not resumed from a node that is to be fenced", () => {
+  const changes = changesOf(`nodes n1 n2; primitive power stonith:fence_dummy; ran power start n2 0
+    primitive vm allow-migrate=true requires=quorum; ran vm start n1 0; ran vm monitor n2 7
+    ran vm migrate_to n1 0 migrate_source=n1 migrate_target=n2
+    primitive db; ran db start n1 0; ran db stop n1 1`);
+
+  assert.deepEqual(changes, ["start db n2", "start vm n2", "stop vm n2"]);
+});
+
 test("a second history of a copy is stopped beneath a running dependent", () => {
   const changes = changesOf(`nodes n1 n2; ${UNFENCED}; ${storage()}; ran lvm:5 start n1 0`);
 
