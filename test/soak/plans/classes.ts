@@ -42,14 +42,16 @@ function differsOnlyIn(comparison: Comparison, tests: readonly OperationTest[]):
   return unordered.length === 0 && [...missing, ...extra].every(fits);
 }
 
-/** Upkeep of the history, an unfencing that no start misses, or a stop or monitor where its resource does not run. */
+/** Upkeep of the history, an unfencing that no start misses, a last probe before a connection stops, or a stop or monitor where its resource does not run. */
 function isHousekeeping({ ours, theirs, extra }: Comparison, operation: string): boolean {
   const [name = "", id, , nodeName] = operation.split(" ");
   const changesThere = ({ changes }: Outcome) => changes.filter(({ node }) => node.name === nodeName);
 
   if (operation.includes("stonith_action=on")) return extra.includes(operation) || changesThere(ours).length === 0;
   if (name === "stop") return changesThere(theirs).some(({ unit, node }) => unit.id === id && !unit.before.has(node));
-  if (name === "monitor") return operation.includes("CRM_meta_interval=") && !ours.copies.includes(`${id} ${nodeName}`);
+  if (name === "monitor" && !operation.includes("CRM_meta_interval="))
+    return extra.includes(operation) && ours.changes.some(({ unit }) => unit.id === nodeName && unit.after.size === 0);
+  if (name === "monitor") return !ours.copies.includes(`${id} ${nodeName}`);
   return ["cancel", "clear_failcount", "delete"].includes(name);
 }
 
