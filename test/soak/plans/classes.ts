@@ -23,7 +23,7 @@ const CLASSES: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "false-notice": (comparison) => differsOnlyIn(withoutNoticeWaits(comparison), [isHousekeeping, isFalseNotice]),
   "release-stuck": ({ isStuck }) => isStuck,
   repromotion: ({ ours, theirs }) => servesAsMuch(ours, theirs) && repromotions(ours) > repromotions(theirs),
-  "needless-stop": (comparison) => differsOnlyIn(comparison, [stopsBesideFrozen]),
+  "needless-stop": (comparison) => differsOnlyIn(comparison, [stopsBesideFrozen, stopsDeviceForGuest]),
   "release-unsafe": (comparison) =>
     [failsVerifier, addsPrimary, breaksOrder, skipsRestart, usesDoomedConnection].some((fits) => fits(comparison)) ||
     differsOnlyIn(comparison, [fetchesStray]),
@@ -82,6 +82,17 @@ function stopsBesideFrozen({ cluster, missing }: Comparison, operation: string):
     primary.rows.flat().some(({ frozen }) => frozen === "ticket"),
   );
   return isFrozen && missing.includes(operation) && operation.startsWith("stop ");
+}
+
+/** The release stops a healthy fence device because a guest on a lost node in maintenance cannot be fenced. */
+function stopsDeviceForGuest({ cluster, missing }: Comparison, operation: string): boolean {
+  const isStranded = [...cluster.links.values()].some(({ host }) =>
+    host?.active.some(({ node }) => node.maintenance && cluster.distrusted.has(node)),
+  );
+  const devices = cluster.instances.filter(
+    ({ primitive, active }) => primitive.isFenceDevice && active.every(({ failed }) => failed === undefined),
+  );
+  return isStranded && missing.includes(operation) && devices.some(({ id }) => operation.startsWith(`stop ${id} `));
 }
 
 function repromotions({ changes }: Outcome): number {
