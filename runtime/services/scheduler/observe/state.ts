@@ -204,6 +204,8 @@ export interface Ticket {
 export interface Observation {
   readonly definitions: Definitions;
   readonly quorate: boolean;
+  /** Services keep running without quorum, but no start or promotion would be executed. */
+  readonly standstill: boolean;
   /** Fencing is enabled and there is a device or a watchdog. */
   readonly canFence: boolean;
   /** Sorted by name. */

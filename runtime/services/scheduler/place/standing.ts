@@ -7,7 +7,7 @@ import type { Cluster, Location, Subject, TicketDependency } from "../compile/cl
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
-import { choosersOf, currentNodeOf, isContent, leadsOf, type Party } from "./rows.ts";
+import { choosersOf, currentNodeOf, isContent, isPromoted, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -40,6 +40,7 @@ export function standingOf(cluster: Cluster): Standing {
   addBaseScores(cluster, terms);
   addHealth(cluster, terms);
   addNodeBans(cluster, terms);
+  if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
   return { terms, promotionTerms };
 }
@@ -162,6 +163,16 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
 
 function needsMember(party: Party): boolean {
   return "row" in party && (party.primitive.isFenceDevice || party.primitive.connectsTo !== undefined);
+}
+
+/** Each instance can only keep its node and its role, or give them up. */
+function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTerms: Terms): void {
+  const why = { kind: "no-quorum" } as const;
+  for (const instance of instances) {
+    const isElsewhere = (node: Node) => instance.active.every((fact) => fact.node !== node);
+    append(terms, instance, ban(nodes, why, isElsewhere));
+    if (!isPromoted(instance)) append(promotionTerms, instance, ban(nodes, why));
+  }
 }
 
 /** Stickiness, failures and locks. */
