@@ -7,5 +7,6 @@
  * 3: node list catch-up (`services/roster/`), compressed messages, and heartbeat probes (`kernel/membership/heartbeat-detector.ts`).
  * 4: JSON messages, brief states (`kernel/cib/formation.ts`), and batched appends (`kernel/cib/batcher.ts`).
  * 5: the node list and key changes are in the replicated log, and a fence records its cause.
+ * 6: the release 0.2.0.
  */
-export const FEATURE_LEVEL = 5;
+export const FEATURE_LEVEL = 6;
