@@ -4,11 +4,11 @@
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
+import { MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
 import { AGENT_SECTIONS, agentFingerprints } from "../model/cib/agent-fingerprints.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import { isBlocking } from "../protocol/control/change-check.ts";
-import { BOUNDS } from "../protocol/peer/kernel.ts";
 
 /** Far more than clients can have pending. */
 const MAX_ADMITTED_IDS = 4_096;
@@ -44,7 +44,7 @@ export class ChangeCheck {
       const texts = problems
         .slice(0, MAX_REPORTED_PROBLEMS)
         .map(({ id, element, text }) => `${id ?? element}: ${text}`);
-      return { outcome: "refused", code: first.code, reason: texts.join(" ").slice(0, BOUNDS.textCharacters) };
+      return { outcome: "refused", code: first.code, reason: texts.join(" ").slice(0, MESSAGE_LIMITS.textCharacters) };
     }
     this.#admitted.add(id);
     const [oldest = id] = this.#admitted;

@@ -3,11 +3,11 @@
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
+import { CIB_LIMITS } from "../kernel/limits.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
-import { CIB_LIMITS } from "./validate/limits.ts";
 import type { Problem } from "./validate/problem.ts";
 
 interface Size {

@@ -6,16 +6,21 @@
 // A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for older releases, and for RPC, which carries binary data.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
+import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
-import { MAX_ELEMENT_DEPTH } from "./peer/element.ts";
+import { withTruncatedTexts } from "./peer/free-text.ts";
 import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 import { serviceMessageSchemas } from "./peer/services.ts";
 
 /** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
-const BOUNDS = { maxBytes: 128 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
+const BOUNDS = {
+  maxBytes: MESSAGE_LIMITS.bytes,
+  maxDepth: 2 * DOCUMENT_LIMITS.depth + 16,
+  maxItems: 16_000_000,
+} as const;
 /** A bundle is an array of small byte strings; large messages travel alone. */
 const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } as const;
 /** CBOR major types, from the first byte. A single message is a map. */
@@ -71,14 +76,23 @@ export function createMessageCodec(): MessageCodec {
     encode(message, featureLevel = 1) {
       const isJson = featureLevel >= JSON_FEATURE_LEVEL && !isRpcMessage(message);
       if (last?.message !== message || last.isJson !== isJson)
-        last = { message, isJson, bytes: (isJson ? asJson(message) : undefined) ?? codec.encode(message) };
+        last = { message, isJson, bytes: serialize(message, isJson) };
       return last.bytes;
     },
   };
 }
 
+function serialize(message: WireMessage, isJson: boolean): Uint8Array {
+  const bytesOf = (value: unknown): Uint8Array => (isJson ? asJson(value) : undefined) ?? encodeCbor(value);
+  const bytes = bytesOf(message);
+
+  // Only kernel messages have a view.
+  const mayHaveLongText = bytes.length > MESSAGE_LIMITS.textCharacters && !("view" in message);
+  return mayHaveLongText ? bytesOf(withTruncatedTexts(message)) : bytes;
+}
+
 /** Undefined if the result is too long: JSON escapes quotes and newlines, which the CIB's size limit does not count. */
-function asJson(message: WireMessage): Uint8Array | undefined {
+function asJson(message: unknown): Uint8Array | undefined {
   const bytes = Buffer.from(JSON.stringify(message));
   return bytes.length > BOUNDS.maxBytes / 2 ? undefined : bytes;
 }

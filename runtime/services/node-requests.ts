@@ -1,5 +1,6 @@
 // Forwards client requests to the coordinator, dispatches them there, and answers each exactly once.
 
+import { sanitizeMessage } from "../kernel/cib/content.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
@@ -87,7 +88,7 @@ export class NodeRequests {
       this.#deps.send(owner, { type: "attribute", node, name, value, dampeningMs });
     const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
     const when = dampeningMs > 0 ? ` within ${dampeningMs} ms` : "";
-    this.respond(from, request.id, { outcome: "done", text: `${what}${when}.` });
+    this.respond(from, request.id, { outcome: "done", text: sanitizeMessage(`${what}${when}.`) });
   }
 
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {

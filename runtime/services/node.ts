@@ -8,7 +8,7 @@ import { isBugInjected } from "../kernel/injected-bug.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
-import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
+import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
@@ -25,6 +25,7 @@ import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 import { NodeRequests } from "./node-requests.ts";
+import { refusalForOlderCoordinator } from "./older-members.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { Router } from "./router.ts";
 import { SharedRecords } from "./shared-records.ts";
@@ -210,9 +211,11 @@ class ClusterNode implements NodeMachine {
         break;
       case "persisted":
       case "persist-failed":
-      case "change":
       case "start-override":
         this.#router.post({ part: "kernel", input });
+        break;
+      case "change":
+        this.#change(input.request);
         break;
       case "request":
         this.#requests.submit(input.request);
@@ -255,6 +258,12 @@ class ClusterNode implements NodeMachine {
         this.#shutDown();
         break;
     }
+  }
+
+  #change(request: ChangeRequest): void {
+    const outcome = refusalForOlderCoordinator(request, this.#router.kernel, this.#config.kernel.validateConfiguration);
+    if (outcome === undefined) this.#router.post({ part: "kernel", input: { type: "change", request } });
+    else this.#emit({ type: "change-answer", requestId: request.id, outcome });
   }
 
   #setClock(epochMs: number): void {

@@ -13,6 +13,7 @@ import { propertiesOf } from "../model/cib/properties.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
 import { rosterOf } from "../model/records/roster.ts";
+import { excessParameters } from "../model/validate/parameter-count.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
@@ -112,6 +113,8 @@ function refusedVoters(next: Element, previous: Element, settings: VoteSettings)
   const to = after === undefined ? wanted : parseVoters(after);
   const how = `The cluster changes it by itself after "nodes" in the configuration files, one vote at a time: change these files on all nodes, and start the nodes again one after the other.`;
   if (to === undefined) return `${VOTERS} is "${after}", and should be ids with votes, such as "1:1 2:1 3:1". ${how}`;
+  if (![...to.values()].some((votes) => votes > 0))
+    return `With ${VOTERS} "${after}", no node would have a vote, and the cluster could never have quorum again. ${how}`;
   if (votesBetween(from, to) <= (after === undefined ? 0 : 1)) return undefined;
   return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, which could give both sides of a partition a majority (split brain). ${how}`;
 }
@@ -169,7 +172,7 @@ function problemsOf(
   const configuration = childNamed(next, "configuration");
   if (configuration === undefined)
     return [{ code: "empty", text: "There is no <configuration> in it. Give a whole CIB." }];
-  const tooMany = overCapacity(next, previous, settings.nodes.length);
+  const tooMany = overCapacity(next, previous, settings.nodes.length) ?? excessParameters(next, previous);
   const problems = check(configuration, childNamed(previous, "configuration")).map((problem) => ({
     code: problem.code,
     text: problemText(problem),

@@ -3,21 +3,14 @@
 // Every member must be able to decode a commit, so the document holds only what survives a round trip through XML, the wire format of any release, and the
 // disk. Invalid configuration is refused. The status section is sanitized instead: a failed monitor must count whatever characters its reason contains.
 
+import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../limits.ts";
 import type { Element } from "./element.ts";
-
-/** Including the root. */
-export const MAX_DEPTH = 64;
-export const MAX_NAME_CHARACTERS = 256;
-/** In UTF-16 code units. */
-export const MAX_VALUE_CHARACTERS = 1_048_576;
-/** Per element. */
-export const MAX_ATTRIBUTES = 4096;
 
 const PROTOTYPE = "__proto__";
 const NAME = /^[A-Za-z_][\w.:-]*$/;
 
 export function isName(text: string): boolean {
-  return text.length <= MAX_NAME_CHARACTERS && text !== PROTOTYPE && NAME.test(text);
+  return text.length <= DOCUMENT_LIMITS.nameCharacters && text !== PROTOTYPE && NAME.test(text);
 }
 
 /** Not representable in XML 1.0: most control characters, lone surrogates and two noncharacters. */
@@ -30,8 +23,8 @@ const COLOUR = /\u001b\[[0-9;:]*m/g;
 
 /** Returns an error message if the text is invalid. `what` is its subject: "The value of colour". */
 export function validateValue(what: string, text: string): string | undefined {
-  if (text.length > MAX_VALUE_CHARACTERS) {
-    return `${what} is ${text.length} characters long; at most ${MAX_VALUE_CHARACTERS} are possible. Keep long texts in a file.`;
+  if (text.length > DOCUMENT_LIMITS.valueCharacters) {
+    return `${what} is ${text.length} characters long; at most ${DOCUMENT_LIMITS.valueCharacters} are possible. Keep long texts in a file.`;
   }
   if (text === PROTOTYPE) return `${what} is "${PROTOTYPE}", which is reserved. Use another one.`;
   const found = INVALID_CHARACTER.exec(text)?.[0];
@@ -42,17 +35,18 @@ export function validateValue(what: string, text: string): string | undefined {
 
 /** Strips colours and replaces other invalid characters with U+FFFD. */
 export function sanitizeValue(text: string): string {
-  const short = text.length <= MAX_VALUE_CHARACTERS ? text : `${text.slice(0, MAX_VALUE_CHARACTERS - 1)}…`;
+  const short =
+    text.length <= DOCUMENT_LIMITS.valueCharacters ? text : `${text.slice(0, DOCUMENT_LIMITS.valueCharacters - 1)}…`;
   const clean = INVALID_CHARACTER.test(short) ? short.replace(COLOUR, "").replace(INVALID_CHARACTERS, "\ufffd") : short;
   return clean === PROTOTYPE ? `(${PROTOTYPE})` : clean;
 }
 
-const MAX_MESSAGE_CHARACTERS = 16_384;
-
-/** Sanitizes and truncates the who, why or reason of a change. */
+/** Sanitizes and truncates free text, such as the who, why or reason of a change. */
 export function sanitizeMessage(text: string): string {
-  const clean = sanitizeValue(text.slice(0, MAX_MESSAGE_CHARACTERS));
-  return clean.length < MAX_MESSAGE_CHARACTERS ? clean : `${sanitizeValue(text.slice(0, MAX_MESSAGE_CHARACTERS - 1))}…`;
+  const clean = sanitizeValue(text.slice(0, MESSAGE_LIMITS.textCharacters));
+  return clean.length < MESSAGE_LIMITS.textCharacters
+    ? clean
+    : `${sanitizeValue(text.slice(0, MESSAGE_LIMITS.textCharacters - 1))}…`;
 }
 
 /** Returns the same object if it is valid already. */
@@ -89,7 +83,9 @@ export function validateElement(element: Element, level: number): string | undef
 }
 
 export function validateDepth(name: string, level: number): string | undefined {
-  return level > MAX_DEPTH ? `<${name}> would stand more than ${MAX_DEPTH} levels deep. Put it further up.` : undefined;
+  return level > DOCUMENT_LIMITS.depth
+    ? `<${name}> would stand more than ${DOCUMENT_LIMITS.depth} levels deep. Put it further up.`
+    : undefined;
 }
 
 /** A null value removes the attribute. */
@@ -104,7 +100,9 @@ export function validateAttributes(
     const problem = validateName(name) ?? (value == null ? undefined : validateValue(`${name} of <${element}>`, value));
     if (problem !== undefined) return problem;
   }
-  return count > MAX_ATTRIBUTES ? `<${element}> cannot have more than ${MAX_ATTRIBUTES} attributes.` : undefined;
+  return count > DOCUMENT_LIMITS.attributes
+    ? `<${element}> cannot have more than ${DOCUMENT_LIMITS.attributes} attributes.`
+    : undefined;
 }
 
 export function validateName(name: string): string | undefined {

@@ -1,9 +1,9 @@
 // Applies client edits to a CIB tree, without regard to versions or replication. Edits are idempotent.
 
+import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../limits.ts";
 import type { CibEdit, CibPath } from "../messages.ts";
 import { indexOfChild, spliceChildren } from "./child-index.ts";
 import {
-  MAX_ATTRIBUTES,
   sanitizeAttributes,
   sanitizeElement,
   sanitizeValue,
@@ -29,8 +29,6 @@ interface RefusedEdit {
 const RESERVED = ["epoch", "num_updates", "have-quorum", "dc-uuid"];
 /** Always present, exactly once. */
 const SECTIONS = ["configuration", "status"];
-/** Per request. */
-export const MAX_EDITS = 10_000;
 
 /** Edits that are already validated; several layers check each one. */
 const validated = new WeakSet<CibEdit>();
@@ -52,8 +50,10 @@ export function applyEdits(cib: Element, edits: readonly CibEdit[]): EditResult 
 export function sanitizeEdits(
   edits: readonly CibEdit[],
 ): { readonly ok: true; readonly edits: readonly CibEdit[] } | RefusedEdit {
-  if (edits.length > MAX_EDITS) {
-    return refused(`A change of ${edits.length} edits is too long; at most ${MAX_EDITS} go in one. Split it.`);
+  if (edits.length > MESSAGE_LIMITS.editsOfRequest) {
+    return refused(
+      `A change of ${edits.length} edits is too long; at most ${MESSAGE_LIMITS.editsOfRequest} go in one. Split it.`,
+    );
   }
   const valid: CibEdit[] = [];
   for (const edit of edits) {
@@ -141,6 +141,8 @@ function validateSet(
   attributes: Readonly<Record<string, string | null>>,
 ): string | undefined {
   if (path.length > 0) return validatePath(path) ?? validateAttributeCount(cib, path, attributes);
+  const excess = validateAttributeCount(cib, path, attributes);
+  if (excess !== undefined) return excess;
   const reserved = RESERVED.find((name) => attributes[name] !== undefined);
   if (reserved !== undefined) return `${reserved} of <cib> follows from the history of the cluster and cannot be set.`;
   const adminEpoch = attributes["admin_epoch"];
@@ -159,10 +161,10 @@ function validateAttributeCount(
   attributes: Readonly<Record<string, string | null>>,
 ): string | undefined {
   const present = elementAt(cib, path)?.attributes ?? {};
-  if (Object.keys(present).length + Object.keys(attributes).length <= MAX_ATTRIBUTES) return undefined;
+  if (Object.keys(present).length + Object.keys(attributes).length <= DOCUMENT_LIMITS.attributes) return undefined;
   const together = Object.keys({ ...present, ...attributes }).length;
-  return together > MAX_ATTRIBUTES
-    ? `${formatPath(path)} cannot have more than ${MAX_ATTRIBUTES} attributes.`
+  return together > DOCUMENT_LIMITS.attributes
+    ? `${formatPath(path)} cannot have more than ${DOCUMENT_LIMITS.attributes} attributes.`
     : undefined;
 }
 

@@ -3,13 +3,12 @@
 // The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so a refusal from a later non-primary view
 // is ignored.
 
+import { MESSAGE_LIMITS } from "../limits.ts";
 import type { ChangeOutcome, ChangeRequest, KernelEffect } from "../messages.ts";
 import { sanitizeMessage, validateValue } from "./content.ts";
 import { sanitizeEdits } from "./edits.ts";
 
 const MAX_OPEN_REQUESTS = 4096;
-/** Every node stores request ids. */
-const MAX_ID_CHARACTERS = 256;
 
 interface OpenRequest {
   readonly request: ChangeRequest;
@@ -22,8 +21,8 @@ interface OpenRequest {
 /** Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode it. */
 export function sanitizeRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
-  if (id.length === 0 || id.length > MAX_ID_CHARACTERS || validateValue("The id", id) !== undefined) {
-    return refuse(id, "bad-id", `A change needs an id of 1 to ${MAX_ID_CHARACTERS} plain characters.`);
+  if (id.length === 0 || id.length > MESSAGE_LIMITS.idCharacters || validateValue("The id", id) !== undefined) {
+    return refuse(id, "bad-id", `A change needs an id of 1 to ${MESSAGE_LIMITS.idCharacters} plain characters.`);
   }
   const fit = sanitizeEdits(request.edits);
   if (!fit.ok) return refuse(id, fit.code, fit.reason);

@@ -29,7 +29,7 @@ import { childNamed, type Element, withAttributes } from "./element.ts";
 import type { DurableLog, LogWrite } from "./log.ts";
 import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
 import { recordCompleted } from "./recent-requests.ts";
-import { bytesOf, bytesOfChanges, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
+import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
 
 /** More are refused with the code "busy". */
@@ -257,6 +257,7 @@ export class Replication {
     const changes = diffElements(previous, next);
     if (changes.length === 0) return { edited: previous, changes, durable: false };
     if (this.#exceedsSizeLimit(previous, next, changes)) return { code: "too-large", text: TOO_LARGE };
+    if (!fitsOneMessage(changes)) return { code: "too-large", text: TOO_MANY_CHANGES };
     const durable = changes.some(isDurableChange);
     const problems = durable ? this.#deps.validate(next, previous) : [];
     const [first] = problems;
@@ -449,6 +450,8 @@ export class Replication {
     for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "exclude", node: id });
   }
 }
+
+const TOO_MANY_CHANGES = "This change alters more than the other nodes can receive at once. Split it.";
 
 const TOO_LARGE =
   `With this change the CIB would be larger than ${MAX_CIB_BYTES / 1024 / 1024} MiB, and a node that joins could not be given all of it. ` +

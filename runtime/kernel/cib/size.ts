@@ -1,10 +1,10 @@
 // Estimates the encoded size of a CIB, so that a snapshot always fits one message. Sizes are cached per immutable element.
 
+import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../limits.ts";
 import type { CibChange } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-/** Includes the status. A message holds 128 MiB, and a snapshot also carries the history and the deduplication table. */
-export const MAX_CIB_BYTES = 64 * 1024 * 1024;
+export const MAX_CIB_BYTES = DOCUMENT_LIMITS.bytes;
 
 /** The whole CIB is measured only after this much growth, because that is slow. */
 export const MEASURED_EVERY_BYTES = 1024 * 1024;
@@ -35,6 +35,22 @@ export function bytesOfChanges(changes: readonly CibChange[]): number {
     else if (change.operation === "modify") for (const name in change.set) bytes += textBytes(change.set[name] ?? "");
   }
   return bytes;
+}
+
+/** False if the members would drop the entry with these changes. */
+export function fitsOneMessage(changes: readonly CibChange[]): boolean {
+  const { changesOfPatchset, patchsetBytes } = MESSAGE_LIMITS;
+  if (changes.length > changesOfPatchset) return false;
+
+  let bytes = bytesOfChanges(changes);
+  for (const change of changes) {
+    bytes += ELEMENT_BYTES;
+    for (const { name, id = "" } of change.path) bytes += 2 * ATTRIBUTE_BYTES + name.length + textBytes(id);
+    if (change.operation === "modify")
+      for (const name of [...Object.keys(change.set), ...change.unset]) bytes += ATTRIBUTE_BYTES + name.length;
+    if (bytes > patchsetBytes) return false;
+  }
+  return true;
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: all of ASCII

@@ -4,8 +4,8 @@
 // validation. The indexes follow the last valid configuration, forwards and backwards.
 
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
-import { CIB_LIMITS } from "./limits.ts";
 import { checkOptions } from "./options.ts";
 import { type Place, Problems } from "./problem.ts";
 import { checkRules } from "./rules.ts";

@@ -3,8 +3,8 @@
 // An invalid value is an error, because it would silently become the default. An unknown name is allowed, with a warning if it looks like a misspelling.
 // Source: "Pacemaker Explained" on cluster options, resource meta-attributes, clone options and operation properties.
 
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";
-import { CIB_LIMITS } from "./limits.ts";
 import type { Problems } from "./problem.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";

@@ -1,7 +1,7 @@
 // Validation problems, and their bounded collector.
 
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { given } from "../../kernel/objects.ts";
-import { CIB_LIMITS } from "./limits.ts";
 
 /** An `error` rejects the whole document; a `warning` is only reported. */
 export interface Problem {

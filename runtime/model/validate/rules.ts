@@ -1,5 +1,6 @@
 // Semantic checks that the grammar cannot express: attribute combinations, required parts, duplicates.
 
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
 import { runToCompletion } from "../steps.ts";
@@ -7,7 +8,6 @@ import { parseRange } from "../values/rule-dates.ts";
 import { isTrue } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkIneffective } from "./ineffective.ts";
-import { CIB_LIMITS } from "./limits.ts";
 import type { Problems } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";

@@ -3,9 +3,10 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import { CIB_LIMITS } from "./limits.ts";
 import type { Place, Problems } from "./problem.ts";
 import { shownValue } from "./problem.ts";
 import { ID, type ValueKind } from "./values.ts";
@@ -64,6 +65,7 @@ function visit(
   const sameName = survey.byName.get(element.name);
   if (sameName === undefined) survey.byName.set(element.name, [found]);
   else sameName.push(found);
+  checkOperationNames(found, problems);
   checkAttributes(found, rule, survey, problems);
   const counts: Record<string, number> = {};
   for (const child of element.children) {
@@ -111,6 +113,35 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
     }
   }
   return true;
+}
+
+/** Every operation carries these names to another node. The pass goes on, because a stored configuration may have a longer one. */
+function checkOperationNames({ element, place }: Found, problems: Problems): void {
+  const check = (name: string, size: number, limit: number, unit: string): void => {
+    if (size <= limit) return;
+    problems.add(
+      "error",
+      "too-long",
+      place,
+      `"${name}" has ${size} ${unit}, more than the limit of ${limit}. Shorten it.`,
+    );
+  };
+
+  const { attributes } = element;
+  const key = isResource(element) ? "id" : element.name === "op" ? "name" : undefined;
+  if (key !== undefined) check(key, utf8Bytes(attributes[key] ?? ""), CIB_LIMITS.resourceIdBytes, "bytes");
+  if (element.name !== "primitive" && element.name !== "template") return;
+  for (const name of ["class", "provider", "type"])
+    check(name, attributes[name]?.length ?? 0, CIB_LIMITS.nameCharacters, "characters");
+}
+
+function utf8Bytes(text: string): number {
+  let bytes = 0;
+  for (const character of text) {
+    const code = character.codePointAt(0) ?? 0;
+    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x1_0000 ? 3 : 4;
+  }
+  return bytes;
 }
 
 function checkAttributes(found: Found, rule: ElementRule, survey: Survey, problems: Problems): void {

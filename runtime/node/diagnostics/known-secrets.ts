@@ -4,10 +4,10 @@
 // so a change costs only what it touches.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
 import { isDistinctive, secretsInParameter, secretsInRecipient, withoutMarked } from "../../model/secrets.ts";
 import { Redactor } from "../../plugin-host/cib-support.ts";
-import { BOUNDS } from "../../protocol/peer/kernel.ts";
 
 /** After this many new secrets, those that have left the history are forgotten. */
 const MAX_NEW_SECRETS = 10_000;
@@ -55,7 +55,7 @@ export class KnownSecrets {
   redact(text: string): string {
     this.#update();
     const redacted = withoutMarked(this.#redactor.redact(text));
-    return text.length <= BOUNDS.textCharacters ? redacted.slice(0, BOUNDS.textCharacters) : redacted;
+    return text.length <= MESSAGE_LIMITS.textCharacters ? redacted.slice(0, MESSAGE_LIMITS.textCharacters) : redacted;
   }
 
   /** Also queries the agents that only the history names. That starts their plugins, so use it only for texts about the past. */

@@ -1,5 +1,6 @@
 // Redacts a node's events, and sends them to its log, its history and its subscribers.
 
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
 import type { Log } from "../../os/log.ts";
@@ -34,7 +35,9 @@ export class NodeEvents {
   }
 
   add(raw: ClusterEvent): void {
-    const event = { ...raw, text: this.#deps.redact(raw.kind === "note" ? this.#withNames(raw.text) : raw.text) };
+    const text = this.#deps.redact(raw.kind === "note" ? this.#withNames(raw.text) : raw.text);
+    // Clients and peers reject a longer one. It is cut after the redaction, which must see each secret whole.
+    const event = { ...raw, text: text.slice(0, MESSAGE_LIMITS.textCharacters) };
     const level = event.severity === "warning" ? "warn" : event.severity;
     const { kind, code, node: about, resource, durationMs } = event;
     this.#deps.log.write(level, event.text, { kind, code, about, resource, durationMs });

@@ -7,6 +7,7 @@
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
 import { MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
@@ -15,7 +16,6 @@ import { sha512 } from "../peer/bundle.ts";
 import { eventQuerySchema } from "../peer/events.ts";
 import { healthCheckSchema } from "../peer/health-check.ts";
 import {
-  BOUNDS,
   changeOutcomeSchema,
   changeRequestSchema,
   count,
@@ -127,7 +127,7 @@ export const API = {
   },
   /** Lists the latest configuration changes, oldest first, without their patches. */
   "cib-history": {
-    params: Type.Object({ limit: Type.Integer({ minimum: 1, maximum: BOUNDS.pastChanges }) }, closed),
+    params: Type.Object({ limit: Type.Integer({ minimum: 1, maximum: MESSAGE_LIMITS.pastChanges }) }, closed),
     result: Type.Object({ changes: Type.Array(pastChangeSchema) }, closed),
   },
   /** Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the history. */

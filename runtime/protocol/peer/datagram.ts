@@ -2,8 +2,9 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
-import { BOUNDS, count, departureSchema, incarnation, nodeId, viewId, viewSchema, votesSchema } from "./kernel.ts";
+import { count, departureSchema, incarnation, nodeId, viewId, viewSchema, votesSchema } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
@@ -15,11 +16,11 @@ const MAX_FRAGMENT_BYTES = 65_000;
 const MAX_ACKNOWLEDGED_AFTER_GAP = 1024;
 
 const reachableNodeSchema = Type.Object({ id: nodeId, incarnation }, closed);
-const reachable = Type.Array(reachableNodeSchema, { maxItems: BOUNDS.nodes });
+const reachable = Type.Array(reachableNodeSchema, { maxItems: MESSAGE_LIMITS.nodes });
 const backendState = Type.Optional(
   Type.Object(
     {
-      ring: Type.String({ maxLength: BOUNDS.idCharacters }),
+      ring: Type.String({ maxLength: MESSAGE_LIMITS.idCharacters }),
       quorate: Type.Boolean(),
       votes: Type.Optional(votesSchema),
     },
@@ -53,7 +54,7 @@ export const datagramSchemas = [
       id: viewId,
       chain: Type.Object({ primaryNumber: count, seniority: count }, closed),
       featureLevel: count,
-      departures: Type.Array(departureSchema, { maxItems: BOUNDS.departures }),
+      departures: Type.Array(departureSchema, { maxItems: MESSAGE_LIMITS.departures }),
       word: backendState,
     },
     closed,

@@ -3,16 +3,14 @@
 // Content is checked before it is committed (kernel/cib/content.ts), and everything allowed there is accepted here. For texts only the length is checked: an
 // older release let control characters in, and a node that refused the committed CIB could not be a member. They are replaced when XML is written.
 
-import { isName, MAX_DEPTH, MAX_VALUE_CHARACTERS } from "../../kernel/cib/content.ts";
+import { isName } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { DOCUMENT_LIMITS } from "../../kernel/limits.ts";
 import { isRecord } from "../../kernel/objects.ts";
-
-/** Real CIBs have about eleven levels. This is above the XML parser's limit, so no parsed document is rejected. */
-export const MAX_ELEMENT_DEPTH = MAX_DEPTH;
 
 /** Never throws. */
 export function isElement(value: unknown): value is Element {
-  return isElementAt(value, MAX_ELEMENT_DEPTH);
+  return isElementAt(value, DOCUMENT_LIMITS.depth);
 }
 
 function isElementAt(value: unknown, depthLeft: number): boolean {
@@ -29,7 +27,7 @@ function isAttributes(attributes: unknown): boolean {
   if (!isRecord(attributes) || Array.isArray(attributes)) return false;
   for (const key in attributes) {
     const value = attributes[key];
-    if (!isName(key) || typeof value !== "string" || value.length > MAX_VALUE_CHARACTERS) return false;
+    if (!isName(key) || typeof value !== "string" || value.length > DOCUMENT_LIMITS.valueCharacters) return false;
   }
   return true;
 }

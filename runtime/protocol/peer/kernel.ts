@@ -1,9 +1,10 @@
-// Schemas of the messages between kernels, and of client requests to a kernel. Every size is bounded.
+// Schemas of the messages between kernels, and of client requests to a kernel. runtime/kernel/limits.ts has their limits.
 // The types in runtime/kernel/messages.ts and runtime/kernel/membership/view.ts document them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { Element } from "../../kernel/cib/element.ts";
+import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { View } from "../../kernel/membership/view.ts";
 import type {
   ChangeOutcome,
@@ -19,37 +20,22 @@ import type {
 import { isElement } from "./element.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
-/** Limits for all external input. */
-export const BOUNDS = {
-  nodes: 255,
-  departures: 1024,
-  idCharacters: 256,
-  textCharacters: 16_384,
-  valueCharacters: 1_048_576,
-  pathSteps: 64,
-  changesOfPatchset: 1_000_000,
-  editsOfRequest: 10_000,
-  attributesOfElement: 4096,
-  entriesOfCatchUp: 100_000,
-  recentRequests: 100_000,
-  pastChanges: 10_000,
-  elementDepth: 64,
-} as const;
-
 const closed = { additionalProperties: false } as const;
 const largest = Number.MAX_SAFE_INTEGER;
 
 export const count = Type.Integer({ minimum: 0, maximum: largest });
 export const nodeId = Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 });
 export const incarnation = count;
-export const id = Type.String({ minLength: 1, maxLength: BOUNDS.idCharacters });
-export const text = Type.String({ maxLength: BOUNDS.textCharacters });
-const value = Type.String({ maxLength: BOUNDS.valueCharacters });
+export const id = Type.String({ minLength: 1, maxLength: MESSAGE_LIMITS.idCharacters });
+/** A name from the CIB, or one that is built from such names. The CIB has checked it, perhaps under an earlier release. */
+export const cibName = Type.String();
+export const text = Type.String({ maxLength: MESSAGE_LIMITS.textCharacters });
+export const value = Type.String({ maxLength: DOCUMENT_LIMITS.valueCharacters });
 
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
 const nodeIncarnation = Type.Object({ id: nodeId, incarnation }, closed);
-const nodeIncarnations = Type.Array(nodeIncarnation, { maxItems: BOUNDS.departures });
+const nodeIncarnations = Type.Array(nodeIncarnation, { maxItems: MESSAGE_LIMITS.departures });
 const chain = { primaryNumber: count, seniority: count };
 
 export const viewId = Type.Object({ number: count, proposer: nodeId }, closed);
@@ -78,9 +64,9 @@ export const viewSchema = Type.Object(
     id: viewId,
     members: Type.Array(Type.Object({ ...chain, id: nodeId, incarnation, featureLevel: count }, closed), {
       minItems: 1,
-      maxItems: BOUNDS.nodes,
+      maxItems: MESSAGE_LIMITS.nodes,
     }),
-    departures: Type.Array(departureSchema, { maxItems: BOUNDS.departures }),
+    departures: Type.Array(departureSchema, { maxItems: MESSAGE_LIMITS.departures }),
     backendQuorate: Type.Optional(Type.Boolean()),
     backendVotes: Type.Optional(votesSchema),
   },
@@ -90,9 +76,9 @@ export const viewSchema = Type.Object(
 export const versionSchema = Type.Object({ adminEpoch: count, epoch: count, numUpdates: count }, closed);
 
 const pathSchema = Type.Array(Type.Object({ name: id, id: Type.Optional(value) }, closed), {
-  maxItems: BOUNDS.pathSteps,
+  maxItems: DOCUMENT_LIMITS.depth,
 });
-const attributeNames = { maxProperties: BOUNDS.attributesOfElement } as const;
+const attributeNames = { maxProperties: DOCUMENT_LIMITS.attributes } as const;
 
 const changeSchema = Type.Union([
   Type.Object({ operation: Type.Literal("create"), path: pathSchema, position: count, element: elementSchema }, closed),
@@ -101,7 +87,7 @@ const changeSchema = Type.Union([
       operation: Type.Literal("modify"),
       path: pathSchema,
       set: Type.Record(Type.String(), value, attributeNames),
-      unset: Type.Array(id, { maxItems: BOUNDS.attributesOfElement }),
+      unset: Type.Array(id, { maxItems: DOCUMENT_LIMITS.attributes }),
     },
     closed,
   ),
@@ -113,7 +99,7 @@ export const patchsetSchema = Type.Object(
   {
     source: versionSchema,
     target: versionSchema,
-    changes: Type.Array(changeSchema, { maxItems: BOUNDS.changesOfPatchset }),
+    changes: Type.Array(changeSchema, { maxItems: MESSAGE_LIMITS.changesOfPatchset }),
   },
   closed,
 );
@@ -135,7 +121,7 @@ export const editSchema = Type.Union([
 export const changeRequestSchema = Type.Object(
   {
     id,
-    edits: Type.Array(editSchema, { maxItems: BOUNDS.editsOfRequest }),
+    edits: Type.Array(editSchema, { maxItems: MESSAGE_LIMITS.editsOfRequest }),
     base: Type.Optional(versionSchema),
     who: text,
     why: text,
@@ -203,7 +189,7 @@ export const quorumStateSchema = Type.Object(
     votes: count,
     expectedVotes: count,
     reason: text,
-    missing: Type.Array(missingSchema, { maxItems: BOUNDS.departures }),
+    missing: Type.Array(missingSchema, { maxItems: MESSAGE_LIMITS.departures }),
   },
   closed,
 );
@@ -227,20 +213,20 @@ export const logSnapshotSchema = Type.Object(
     cib: elementSchema,
     position: logPositionSchema,
     recentRequests: Type.Array(Type.Object({ id, version: versionSchema }, closed), {
-      maxItems: BOUNDS.recentRequests,
+      maxItems: MESSAGE_LIMITS.recentRequests,
     }),
-    history: Type.Array(pastChangeSchema, { maxItems: BOUNDS.pastChanges }),
+    history: Type.Array(pastChangeSchema, { maxItems: MESSAGE_LIMITS.pastChanges }),
   },
   closed,
 );
 
-const digest = Type.String({ maxLength: BOUNDS.idCharacters });
+const digest = Type.String({ maxLength: MESSAGE_LIMITS.idCharacters });
 
 const differenceSchema = Type.Union([
   Type.Object(
     {
       difference: Type.Literal("entries"),
-      entries: Type.Array(logEntrySchema, { maxItems: BOUNDS.entriesOfCatchUp }),
+      entries: Type.Array(logEntrySchema, { maxItems: MESSAGE_LIMITS.entriesOfCatchUp }),
     },
     closed,
   ),

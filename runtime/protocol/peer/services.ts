@@ -14,28 +14,27 @@ import type {
   ServiceRequest,
 } from "../../services/messages.ts";
 import { rosterMessageSchema, rosterRequestSchema } from "../../services/roster/contract.ts";
-import { count, id, incarnation, nodeId, text } from "./kernel.ts";
+import { cibName, count, id, incarnation, nodeId, text, value } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
-const MAX_PARAMETERS = 1024;
 /** Pending and recurring operations of one node: many resources with several monitors each. */
 const MAX_UNDER_WAY = 1_000_000;
-const MAX_PARAMETER_CHARACTERS = 1_048_576;
 
-const parameters = Type.Record(Type.String(), Type.String({ maxLength: MAX_PARAMETER_CHARACTERS }), {
-  maxProperties: MAX_PARAMETERS,
-});
+const parameters = Type.Record(Type.String(), Type.String());
 const milliseconds = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
-const resourceSchema = Type.Object({ id, class: id, provider: Type.Optional(id), type: id }, closed);
+const resourceSchema = Type.Object(
+  { id: cibName, class: cibName, provider: Type.Optional(cibName), type: cibName },
+  closed,
+);
 
 const operationSchema = Type.Object(
   {
     transitionKey: id,
-    operationKey: Type.String({ minLength: 1, maxLength: 512 }),
+    operationKey: cibName,
     resource: resourceSchema,
-    action: id,
+    action: cibName,
     intervalMs: milliseconds,
     timeoutMs: milliseconds,
     startDelayMs: milliseconds,
@@ -70,7 +69,7 @@ const operationResultSchema = Type.Object(
 const deviceCallSchema = Type.Object(
   {
     id: count,
-    device: Type.Object({ id, type: id, parameters }, closed),
+    device: Type.Object({ id: cibName, type: cibName, parameters }, closed),
     verb: Type.Union([
       Type.Literal("power"),
       Type.Literal("setPower"),
@@ -78,7 +77,7 @@ const deviceCallSchema = Type.Object(
       Type.Literal("identity"),
     ]),
     want: Type.Optional(Type.Union([Type.Literal("on"), Type.Literal("off")])),
-    target: Type.Optional(id),
+    target: Type.Optional(cibName),
     timeoutMs: milliseconds,
     isMonitor: Type.Optional(Type.Literal(true)),
   },
@@ -123,7 +122,7 @@ const fencesUnderWaySchema = Type.Object(
     causes: Type.Array(
       Type.Object(
         {
-          target: text,
+          target: cibName,
           life: count,
           cause: causeSchema,
           requested: Type.Optional(Type.Union([Type.Literal("off"), Type.Literal("reboot")])),
@@ -131,10 +130,10 @@ const fencesUnderWaySchema = Type.Object(
         closed,
       ),
     ),
-    uses: Type.Array(Type.Object({ target: text, device: text, forMs: milliseconds }, closed)),
+    uses: Type.Array(Type.Object({ target: cibName, device: cibName, forMs: milliseconds }, closed)),
     powerOns: Type.Array(
       Type.Object(
-        { target: text, device: text, epochMs: milliseconds, waitMs: milliseconds, timeoutMs: milliseconds },
+        { target: cibName, device: cibName, epochMs: milliseconds, waitMs: milliseconds, timeoutMs: milliseconds },
         closed,
       ),
     ),
@@ -142,7 +141,7 @@ const fencesUnderWaySchema = Type.Object(
   closed,
 );
 
-const attributeValue = Type.Union([Type.String({ maxLength: MAX_PARAMETER_CHARACTERS }), Type.Null()]);
+const attributeValue = Type.Union([value, Type.Null()]);
 
 export const serviceRequestSchema = Type.Union([
   Type.Object(
@@ -208,9 +207,9 @@ export const serviceMessageSchemas = [
   Type.Object(
     {
       type: Type.Literal("operation-cancel"),
-      transitionKey: id,
-      resource: id,
-      operationKey: Type.String({ minLength: 1, maxLength: 512 }),
+      transitionKey: cibName,
+      resource: cibName,
+      operationKey: cibName,
     },
     closed,
   ),
@@ -224,20 +223,20 @@ export const serviceMessageSchemas = [
     },
     closed,
   ),
-  Type.Object({ type: Type.Literal("history-clear"), resource: id }, closed),
+  Type.Object({ type: Type.Literal("history-clear"), resource: cibName }, closed),
   Type.Object({ type: Type.Literal("device-call"), call: deviceCallSchema }, closed),
   Type.Object({ type: Type.Literal("device-outcome"), id: count, outcome: deviceOutcomeSchema }, closed),
   Type.Object({ type: Type.Literal("device-abort"), id: count, why: text }, closed),
   fencesUnderWaySchema,
   Type.Object({ type: Type.Literal("node-failing"), cause: causeSchema }, closed),
-  Type.Object({ type: Type.Literal("fence-survived"), incarnation, device: text }, closed),
+  Type.Object({ type: Type.Literal("fence-survived"), incarnation, device: cibName }, closed),
   Type.Object({ type: Type.Literal("reset"), incarnation }, closed),
   Type.Object(
     { type: Type.Literal("fence-records"), records: Type.Array(fenceRecordSchema, { maxItems: MAX_FENCE_HISTORY }) },
     closed,
   ),
   Type.Object(
-    { type: Type.Literal("attribute"), node: id, name: id, value: attributeValue, dampeningMs: milliseconds },
+    { type: Type.Literal("attribute"), node: id, name: cibName, value: attributeValue, dampeningMs: milliseconds },
     closed,
   ),
   Type.Object(

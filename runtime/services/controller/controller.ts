@@ -227,6 +227,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
           event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event },
         }),
       incarnationOf: (id) => this.#incarnationOf(id),
+      featureLevelOf: (id) => quorumState.view.members.find((member) => member.id === id)?.featureLevel ?? 0,
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => this.#recovery.result(result, isFault, before, context),
     };

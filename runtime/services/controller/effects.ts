@@ -74,6 +74,8 @@ export interface ControllerContext {
   report(event: Omit<ClusterEvent, "epochMs">): void;
   /** Undefined unless the node is a member that may run resources. */
   incarnationOf(id: NodeId): Incarnation | undefined;
+  /** 0 unless the node is a member. */
+  featureLevelOf(id: NodeId): number;
   replan(reason: string): void;
   /** A result has been written. `before`: the CIB without it. */
   onResult(result: OperationResult, isFault: boolean, before: Element): void;

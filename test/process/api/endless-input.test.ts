@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { MAX_CIB_FILE_BYTES } from "../../../runtime/cli/cib-file.ts";
 import { MAX_CIB_BYTES } from "../../../runtime/kernel/cib/size.ts";
-import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
+import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
 import { readFileBounded, TooLargeError } from "../../../runtime/os/bounded-read.ts";
 import { PROGRAM, WAIT_MS } from "../../lab/cluster.ts";
 
@@ -32,7 +32,8 @@ test("the manual has the real limits of a CIB", () => {
     "whole document": `${MAX_CIB_BYTES / 2 ** 20} MiB`,
     "elements in the configuration": CIB_LIMITS.elements,
     "one value in the configuration": `${CIB_LIMITS.attributeCharacters} characters`,
-    "an id or a name": `${CIB_LIMITS.idCharacters} characters`,
+    "the name of a transient attribute": `${CIB_LIMITS.nameCharacters} characters`,
+    "any other id or name": `${CIB_LIMITS.idCharacters} characters`,
     depth: `${CIB_LIMITS.depth} elements`,
     "attributes of one element": CIB_LIMITS.attributes,
     "also after unpacking": `${MAX_CIB_FILE_BYTES / 2 ** 20} MiB`,

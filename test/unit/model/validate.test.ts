@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
-import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
+import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
 import { MAX_PROBLEMS, MAX_WARNINGS, Problems } from "../../../runtime/model/validate/problem.ts";
 import { problemText, validateCib, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";

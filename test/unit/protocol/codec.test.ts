@@ -5,11 +5,11 @@ import { test } from "node:test";
 import { encode } from "cborg";
 import fc from "fast-check";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
+import { DOCUMENT_LIMITS } from "../../../runtime/kernel/limits.ts";
 import type { Datagram } from "../../../runtime/kernel/membership/datagram.ts";
 import { decodeCbor, encodeCbor } from "../../../runtime/protocol/cbor.ts";
 import { createDatagramCodec } from "../../../runtime/protocol/codec-datagram.ts";
 import { createMessageCodec } from "../../../runtime/protocol/codec-message.ts";
-import { MAX_ELEMENT_DEPTH } from "../../../runtime/protocol/peer/element.ts";
 import type { Message } from "../../../runtime/services/messages.ts";
 
 const BOUNDS = { maxBytes: 10_000, maxDepth: 8, maxItems: 1_000 };
@@ -222,7 +222,7 @@ test("an invalid or too deep element is rejected; text that an older release all
     assert.ok("rejection" in messages.decode(message(wrong)), JSON.stringify(wrong));
   }
   let deep = element("status");
-  for (let depth = 1; depth < MAX_ELEMENT_DEPTH; depth += 1) deep = element("status", {}, [deep]);
+  for (let depth = 1; depth < DOCUMENT_LIMITS.depth; depth += 1) deep = element("status", {}, [deep]);
   assert.ok("value" in messages.decode(message(deep)));
   assert.ok("rejection" in messages.decode(message(element("status", {}, [deep]))));
 });

@@ -24,6 +24,7 @@ import { RecordedResults } from "../status/recorded-results.ts";
 import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { clusterAction } from "./cluster-actions.ts";
+import { Deliveries } from "./deliveries.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
 import { isProbe, metaOf, operationOf } from "./operations.ts";
@@ -39,6 +40,7 @@ type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
+  readonly deliveries = new Deliveries();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
   /** Actions that wait for a fence, by target name. */
@@ -77,6 +79,7 @@ export class TransitionEngine {
   /** After a view change, members report their pending operations and resend unacknowledged results. */
   viewChanged(members: readonly NodeIncarnation[], nowMs: number): void {
     this.pendingOperations.viewChanged();
+    this.deliveries.viewChanged();
     this.#sync.begin(members, nowMs);
     this.#recorded.clear();
     this.#retries.clear();
@@ -226,6 +229,10 @@ export class TransitionEngine {
     incarnation: Incarnation,
     context: ControllerContext,
   ): void {
+    if (!this.deliveries.admit(operation, node, run.number, context)) {
+      run.fail(action.id);
+      return;
+    }
     this.#preNotifications.begins(operation);
     const delayMs = operation.startDelayMs + operation.timeoutMs + run.graph.clusterDelayMs;
     this.pendingOperations.add({

@@ -17,11 +17,17 @@ export function metaOf(action: GraphAction, name: string): string | undefined {
 
 /** The exit code that counts as success. */
 export function targetRcOf(action: GraphAction): number {
-  return Number(metaOf(action, "op_target_rc") ?? 0);
+  return wholeNumber(metaOf(action, "op_target_rc"));
 }
 
 export function intervalOf(action: GraphAction): number {
-  return Number(metaOf(action, "interval") ?? 0);
+  return wholeNumber(metaOf(action, "interval"));
+}
+
+/** A parameter may be named like a meta attribute, and have any text. A node would drop an operation with a number that is not valid. */
+function wholeNumber(text: string | undefined): number {
+  const number = Number(text);
+  return Number.isSafeInteger(number) && number > 0 ? number : 0;
 }
 
 /** Undefined for an action without a primitive. */
@@ -51,7 +57,7 @@ export function operationOf(action: GraphAction, transition: number, runId: stri
     },
     action: action.operation,
     intervalMs: intervalOf(action),
-    timeoutMs: Number(meta["timeout"] ?? 0),
+    timeoutMs: wholeNumber(meta["timeout"]),
     startDelayMs: parseIntervalMs(delayText(meta["start_delay"])),
     parameters,
     meta,

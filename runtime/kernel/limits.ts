@@ -1,0 +1,71 @@
+// The size limits of the CIB and of the messages between nodes.
+//
+// A receiver drops a message that exceeds a limit, and the missing response can get a healthy node fenced. So each table here admits everything that the
+// one before it admits, together with what the cluster derives from it. test/property/limits.test.ts checks that.
+
+/** What a new or changed configuration may have. It also fits `LEVEL_5_LIMITS`, so a change is safe with members of any release. */
+export const CIB_LIMITS = {
+  /** Elements below <configuration>. */
+  elements: 400_000,
+  /** Levels below <cib>. */
+  depth: 40,
+  /** Characters of one attribute value. */
+  attributeCharacters: 256 * 1024,
+  /** Characters of an id or a name. */
+  idCharacters: 512,
+  /** UTF-8 bytes of a resource's id and of an operation's name. File names (255 bytes), operation keys, attribute names and other ids are built from them. */
+  resourceIdBytes: 200,
+  /** Characters of an agent's class, provider or type, and of the name of a transient attribute. */
+  nameCharacters: 256,
+  /** Parameters and options that apply to one resource. The scheduler adds some dozen to each operation. */
+  parameters: 900,
+  /** Attributes of one element. */
+  attributes: 256,
+  nodes: 1024,
+  /** Primitives, groups, clones, bundles and templates. */
+  resources: 20_000,
+  constraints: 100_000,
+  cloneInstances: 10_000,
+  /** Replicas of one bundle, each of which is also a node. */
+  bundleReplicas: 1_000,
+} as const;
+
+/** What any CIB may have, including its status and what earlier releases have stored. Characters are UTF-16 code units. */
+export const DOCUMENT_LIMITS = {
+  /** A snapshot also carries the history and the deduplication table. */
+  bytes: 64 * 1024 * 1024,
+  /** Including the root. */
+  depth: 64,
+  /** Of an element or an attribute. */
+  nameCharacters: 256,
+  valueCharacters: 1_048_576,
+  /** Of one element. */
+  attributes: 4096,
+} as const;
+
+/** What a message may have. Names and parameters that come from the CIB have no limit but that of the whole message. */
+export const MESSAGE_LIMITS = {
+  bytes: 2 * DOCUMENT_LIMITS.bytes,
+  nodes: 255,
+  departures: 1024,
+  /** Request ids, codes, digests, and the names in a client's request. */
+  idCharacters: CIB_LIMITS.nameCharacters,
+  /** Free text, such as a reason. The sender truncates it. */
+  textCharacters: 16_384,
+  editsOfRequest: 10_000,
+  changesOfPatchset: 1_000_000,
+  /** Each change repeats its path, so a patchset can be larger than the document. */
+  patchsetBytes: 1.5 * DOCUMENT_LIMITS.bytes,
+  entriesOfCatchUp: 100_000,
+  recentRequests: 100_000,
+  pastChanges: 10_000,
+} as const;
+
+/** Further limits with which nodes up to feature level 5 read an operation. */
+export const LEVEL_5_LIMITS = {
+  nameCharacters: 256,
+  operationKeyCharacters: 512,
+  /** For the parameters, and again for the meta attributes. */
+  parameters: 1024,
+  valueCharacters: 1_048_576,
+} as const;
