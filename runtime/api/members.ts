@@ -6,7 +6,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import { didYouMean } from "../model/nearest.ts";
-import { endpointsOf, entryOf, MAX_NODES, type NodeEntry, type NodeList, votesOf } from "../model/node-list.ts";
+import {
+  endpointsOf,
+  entryOf,
+  MAX_NODES,
+  mergeLists,
+  type NodeEntry,
+  type NodeList,
+  votesOf,
+} from "../model/node-list.ts";
 import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/records/roster.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { keyFingerprint, newKey } from "../node/config/key.ts";
@@ -136,7 +144,8 @@ export async function addMember(
     throw refused(text);
   }
   const present = clusterNodes(deps);
-  if (nodeNamed(deps, node.name) === undefined) {
+  const known = nodeNamed(deps, node.name);
+  if (known === undefined) {
     const taken = present.find((other) => endpointsOf(other).some((one) => endpointsOf({ links }).includes(one)));
     if (taken !== undefined)
       throw refused(`${taken.name} has this address already, so nothing was changed. Give ${node.name} another one.`);
@@ -144,6 +153,9 @@ export async function addMember(
     let id = 1;
     while (entryOf(present, id) !== undefined) id += 1;
     await checkList(deps, [...present, { id, ...node, links }]);
+  } else if (node.votes !== undefined && node.votes !== votesOf(known)) {
+    // The votes must suit the quorum settings in each file, or that node could not start again.
+    await checkList(deps, mergeLists([{ ...known, votes: node.votes }], present));
   }
   await commit(deps, who, { command: "add", node: { ...node, links }, ...given({ invitation }) });
   await waitUntil(() => nodeNamed(deps, node.name) !== undefined);

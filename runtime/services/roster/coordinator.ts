@@ -16,7 +16,7 @@ import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { DOWN } from "../controller/status/node-states.ts";
 import { type NodeFiles, type Refusal, ROSTER_FEATURE_LEVEL, type RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
-import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
+import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeNode } from "./node-changes.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
 export interface DecisionInput extends BugInjection {
@@ -52,7 +52,9 @@ export function automaticChange(situation: DecisionInput): Decision | undefined 
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {
     if (olderMembers(situation).length > 0) return undefined;
-    return { edits: [rosterEdit(firstRoster(facts))], why: "the cluster records its nodes", isRoutine: true };
+    const first = firstRoster(facts);
+    if (!hasVotes(first.nodes)) return undefined;
+    return { edits: [rosterEdit(first)], why: "the cluster records its nodes", isRoutine: true };
   }
   const next = followFiles(roster, facts);
   if (next.version !== roster.version) return { edits: [rosterEdit(next)], why: describeFollowing(roster, next) };
@@ -150,8 +152,12 @@ function olderMembers({ view, nameOf }: DecisionInput): string[] {
   return view.members.filter(({ featureLevel }) => featureLevel < ROSTER_FEATURE_LEVEL).map(({ id }) => nameOf(id));
 }
 
-function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision {
+function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision | Refusal {
   if (next === situation.roster) return { edits: [], why };
+  if (!hasVotes(next.nodes)) {
+    const how = `First give another node a vote: "systole member add NAME --address ADDRESS --votes 1"`;
+    return { refused: `No node would have a vote, so the cluster could never have quorum again. ${how}.` };
+  }
   const forgets = isBugInjected(situation, "node-list-forgotten");
   const outdated = next.outdated.filter(({ node }) => !forgets || situation.facts.members.includes(node));
   return { edits: [rosterEdit({ ...next, outdated })], why };

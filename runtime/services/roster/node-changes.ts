@@ -108,7 +108,12 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   const isSame = unstarted.length === roster.unstarted.length && isSameItems(outdated, roster.outdated);
   if (!isSame) return { ...roster, outdated, unstarted };
   const nodes = agreedNodes(roster, facts);
-  return isSameList(nodes, roster.nodes) ? roster : withNodes(roster, nodes, facts.cib);
+  return isSameList(nodes, roster.nodes) || !hasVotes(nodes) ? roster : withNodes(roster, nodes, facts.cib);
+}
+
+/** A list without votes could never have quorum, and no node would start with it in its file. */
+export function hasVotes(nodes: NodeList): boolean {
+  return nodes.some((node) => votesOf(node) > 0);
 }
 
 /** True if this id belongs to a removed node with another name. */

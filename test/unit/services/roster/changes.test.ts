@@ -10,7 +10,7 @@ import { type KeyChange, type Roster, rosterEdit, rosterOf } from "../../../../r
 import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
 import { DOWN } from "../../../../runtime/services/controller/status/node-states.ts";
 import { admissionEdits, admittedNodes } from "../../../../runtime/services/roster/admission.ts";
-import type { Refusal } from "../../../../runtime/services/roster/contract.ts";
+import type { Refusal, RosterCommand } from "../../../../runtime/services/roster/contract.ts";
 import { commandedChange } from "../../../../runtime/services/roster/coordinator.ts";
 import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
 import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
@@ -205,4 +205,32 @@ test("every member announces the list to a node outside of the view, which may n
   assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
     { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4], toOlder: false },
   ]);
+});
+
+test("neither a command nor the files leave the roster without votes", () => {
+  const voteless = (id: number) => ({ ...node(id), votes: 0 });
+  const roster: Roster = { ...FOUR, nodes: [node(1), voteless(2)] };
+  const decide = (command: RosterCommand, members: number[]) =>
+    commandedChange(command, {
+      roster,
+      keys: {},
+      facts: { ...factsOf(cibOf([1, 2], { 1: DOWN }), {}), members },
+      view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
+      files: new Map(),
+      twoNode: false,
+      takesPeers: true,
+      isKeyOverdue: false,
+      nameOf: String,
+    });
+  assert.ok("refused" in decide({ command: "add", node: voteless(1) }, [1, 2]));
+  assert.ok("refused" in decide({ command: "remove", node: "n1" }, [1, 2]));
+  assert.ok("refused" in decide({ command: "remove", node: "n1" }, [2]));
+  assert.ok("edits" in decide({ command: "add", node: { ...node(2), votes: 1 } }, [1, 2]));
+
+  // Each file has a vote, but they agree only on the node that loses its own.
+  const files = new Map([
+    [1, [voteless(1), node(2)]],
+    [2, [voteless(1), { ...node(2), votes: 2 }]],
+  ]);
+  assert.equal(followFiles(roster, { cib: cibOf([1, 2]), members: [1, 2], files, expectedVotes: undefined }), roster);
 });
