@@ -80,7 +80,7 @@ export interface TlsOptions {
 
 /** The target of a TCP connection. */
 export interface TcpPeer {
-  /** Host name or address. A name may resolve to a loopback or link-local address only if that address is granted too. */
+  /** Host name or address. A name that resolves to this machine or to a link-local address may need a grant for that address too. */
   readonly host: string;
   readonly port: number;
   /** Enables TLS; an empty object is enough. */

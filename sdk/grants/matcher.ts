@@ -3,6 +3,7 @@
 // Patterns come from the manifest. Placeholders are filled with parameters as literal text: a `*` in a parameter is never a wildcard, so a parameter cannot
 // widen a permission.
 
+import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
@@ -94,15 +95,25 @@ function commandMatches(pattern: string, program: string, args: readonly string[
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "https:": "443" };
 
+/** A pattern of digits, dots and wildcards, such as `192.0.2.*`. */
+const IPV4_PATTERN = /^(?=.*\d)[\d.\uE000]+$/;
+
+/** Both are normalized. A wildcard makes no name look like an address, and no address with a zone look like a name. */
+function hostMatches(expanded: string, host: string): boolean {
+  if (!expanded.includes(ANY)) return expanded === host;
+  if (IPV4_PATTERN.test(expanded) && isIP(host) !== 4) return false;
+  return globMatches(expanded, expanded.includes("%") ? host : host.replace(/%.*/s, ""), "");
+}
+
 /** Matches scheme, `host:port` and path of a URL pattern. */
 function urlMatches(expanded: string, url: URL): boolean {
-  const match = /^(\w+:)\/\/(?:[^@/]*@)?([^/?#]*)([^?#]*)/.exec(expanded.trim());
+  const match = /^(\w+:)\/\/(?:[^/\\?#]*@)?([^/\\?#]*)([^?#]*)/.exec(expanded.trim());
   if (match === null) return false;
   const [, scheme = "", authority = "", path = ""] = match;
   if (scheme.toLowerCase() !== url.protocol) return false;
   const port = /:(\d+|\uE000)$/.exec(authority);
   const host = port === null ? authority : authority.slice(0, port.index);
-  if (!globMatches(normalizeHost(host, true), normalizeHost(url.hostname, true), "/:")) return false;
+  if (!hostMatches(normalizeHost(host, true), normalizeHost(url.hostname, true))) return false;
   const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   if (!globMatches(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
   const wantedPath = normalizeUrlPath(path);
@@ -149,7 +160,7 @@ function laxPath(path: string): string {
 function endpointMatches(expanded: string, host: string, port: string, protocol: "tcp" | "udp"): boolean {
   const match = /^(.*):([^:/]+)\/(tcp|udp)$/.exec(expanded);
   if (match === null || match[3] !== protocol) return false;
-  return globMatches(normalizeHost(match[1] ?? ""), normalizeHost(host), "") && globMatches(match[2] ?? "", port, "");
+  return hostMatches(normalizeHost(match[1] ?? ""), normalizeHost(host)) && globMatches(match[2] ?? "", port, "");
 }
 
 function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
@@ -233,6 +244,19 @@ function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" 
 /** Whether a pattern of `net` is a URL once it is filled in. One whose parameter is unset grants nothing. */
 export function grantsUrl(permissions: Permissions, values: Values): boolean {
   return (permissions.net ?? []).some((pattern) => expand(pattern, values, true).some((one) => one.includes("://")));
+}
+
+/** The host name in a pattern of `net`, before or after its expansion. */
+function hostNameIn(pattern: string): string {
+  return /^(?:[^/]*:\/\/(?:[^/\\?#]*@)?)?([^/\\?#:]*)/.exec(pattern.trim())?.[1] ?? "";
+}
+
+/** Whether a pattern of `net` yields exactly this host name from a placeholder. */
+export function isParameterHost(permissions: Permissions, name: string, values: Values): boolean {
+  return (permissions.net ?? [])
+    .filter((pattern) => placeholders(hostNameIn(pattern)).length > 0)
+    .flatMap((pattern) => expand(pattern, values, true))
+    .some((expanded) => normalizeHost(hostNameIn(expanded)) === normalizeHost(name));
 }
 
 /** The permission that grants a request; undefined if there is none. */

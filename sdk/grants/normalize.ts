@@ -8,6 +8,11 @@ import { posix } from "node:path";
 export const ANY = "\uE000";
 const ANY_IN_URL = "%EE%80%80";
 
+/** Such a pattern would match like one with `*`, but the approval would not show that. */
+export function hasHiddenWildcard(pattern: string): boolean {
+  return pattern.includes(ANY) || pattern.includes(ANY_IN_URL);
+}
+
 /** A parameter as a pattern literal. An IPv6 address gets brackets, so that its colons are not read as a port. */
 export function toLiteral(value: unknown, isAddress: boolean): string {
   const text = String(value).replaceAll(ANY, "").replaceAll(ANY_IN_URL, "");

@@ -62,14 +62,14 @@ export function httpUrl(url: string): URL {
 
 /** Requests for the URL and for each virtual host that a Host header or a TLS server name would select. */
 export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions | undefined): GrantRequest[] {
-  const { protocol, host, port, pathname } = httpUrl(url);
+  const { protocol, host, hostname, port, pathname, search } = httpUrl(url);
   const hosts = headers.filter(([name]) => name.toLowerCase() === "host").map(([, value]) => value);
   const name = protocol === "https:" ? tls?.serverName : undefined;
   if (name !== undefined) hosts.push(`${isIPv6(name) ? `[${name}]` : name}${port === "" ? "" : `:${port}`}`);
   const others = hosts
-    .filter((other) => other !== host)
+    .filter((other) => ![host, hostname].includes(other.toLowerCase()))
     .map((other) => {
-      const virtualUrl = `${protocol}//${other}${pathname}`;
+      const virtualUrl = `${protocol}//${other}${pathname}${search}`;
       if (URL.canParse(virtualUrl) && !/[/\\?#@]/.test(other)) return virtualUrl;
       throw new AgentError("arguments", `${JSON.stringify(other)} is not a host of a request.`, {
         systemCode: "EINVAL",

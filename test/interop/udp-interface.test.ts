@@ -25,7 +25,11 @@ inNamespaces("broadcast and multicast survive the re-creation of a network inter
   test("inside", async (t) => {
     const closing = new AbortController();
     t.after(() => closing.abort());
-    const udp = grantedUdp({ check: () => undefined }, closing.signal, () => undefined);
+    const udp = grantedUdp(
+      { check: () => undefined, allows: () => true, isParameterHost: () => false },
+      closing.signal,
+      () => undefined,
+    );
     const received = new Set<string>();
     makeInterface("192.0.2.1/24");
     const receiver = await udp.bind({ address: "0.0.0.0", port: 0, groups: [GROUP] }, (bytes) =>

@@ -1,6 +1,7 @@
 // Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher is in sdk/grants/.
 
-import { findGrant, grantedLiteralPrefix, placeholders } from "../../../sdk/grants/matcher.ts";
+import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";
+import { hasHiddenWildcard } from "../../../sdk/grants/normalize.ts";
 import { allowedBy, describeRequest, type GrantRequest, type PathRequest } from "../../../sdk/grants/requests.ts";
 import type { PermissionFlag, PermissionKind, Permissions } from "../../../sdk/permissions.ts";
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
@@ -10,13 +11,15 @@ import { PluginError } from "../plugin-error.ts";
 export interface Grants {
   /** Throws PluginError `permission-denied` with the manifest line that would allow it, or `permission-withheld` if the operator withheld that line. */
   check(request: GrantRequest): void;
+  /** The decision of `check`, without an event or a line in the audit log. */
+  allows(request: GrantRequest): boolean;
+  /** Whether the operator chose this host name, through a placeholder of `net`. */
+  isParameterHost(name: string): boolean;
 }
 
 export interface PathGrants extends Grants {
   /** The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended; links under a wildcard are not. */
   literalPrefix(request: PathRequest): string;
-  /** The decision of `check`, without an event or a line in the audit log. */
-  allows(request: GrantRequest): boolean;
 }
 
 export interface InstanceGrants extends PathGrants {
@@ -67,6 +70,7 @@ export function createGrants(
     },
     literalPrefix: (request) => grantedLiteralPrefix(permissions, request, values),
     allows,
+    isParameterHost: (name) => isParameterHost(permissions, name, values),
     check(request) {
       const allowed = allows(request);
       onUse(request, allowed);
@@ -116,6 +120,8 @@ function patternProblem(kind: string, pattern: unknown, known: ReadonlySet<strin
     return `permissions.${kind} has an entry that is not a pattern`;
   if (pattern.length > MAX_PATTERN_LENGTH)
     return `permissions.${kind} has a pattern of more than ${MAX_PATTERN_LENGTH} characters`;
+  if (hasHiddenWildcard(pattern))
+    return `permissions.${kind} has the reserved character U+E000. Write * for a wildcard`;
   const unknownName = placeholders(pattern).find((name) => !known.has(name));
   if (unknownName !== undefined) return `permissions.${kind} has {${unknownName}}, which is not a parameter`;
   return undefined;

@@ -8,7 +8,7 @@ import { given } from "../../../kernel/objects.ts";
 import { withDeadline } from "../../../os/deadline.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
-import { resolveGranted } from "./names.ts";
+import { grantsForUrl, resolveGranted } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
@@ -51,7 +51,7 @@ function createAgent(
 ): Dispatcher {
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
   const lookup: LookupFunction = (hostname, options, done) => {
-    resolveGranted(hostname, port, grants).then(
+    resolveGranted(hostname, port, grantsForUrl(grants, url)).then(
       (found) => {
         const [first] = found;
         if (options.all === true) done(null, [...found]);

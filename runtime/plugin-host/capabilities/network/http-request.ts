@@ -10,6 +10,7 @@ import { AgentError, type HeaderPairs, type HttpRequestOptions, type HttpRespons
 import type { CallScope } from "../call-scope.ts";
 import type { PathGrants } from "../grants.ts";
 import { StreamReader } from "../stream-reader.ts";
+import { grantsForUrl } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { dialTcp, dialUnix, handshake } from "./sockets.ts";
 
@@ -52,7 +53,7 @@ async function connectTo(
   const isSecure = url.protocol === "https:";
   const port = url.port === "" ? (isSecure ? 443 : 80) : Number(url.port);
   const socket = await (socketPath === undefined
-    ? dialTcp(grants, url.hostname, port, signal)
+    ? dialTcp(grantsForUrl(grants, url), url.hostname, port, signal)
     : dialUnix(grants, socketPath, signal));
   return isSecure ? await handshake(socket, url.hostname, { ...tls, alpn: ["http/1.1"] }, signal) : socket;
 }

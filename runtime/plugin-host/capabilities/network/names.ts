@@ -1,9 +1,12 @@
-// Resolves granted host names. DNS decides where a name leads, so loopback and link-local addresses need their own grant. The checked address is the one
-// connected to: there is no second lookup.
+// Resolves granted host names. DNS decides where a name leads, so addresses of this machine and of its links need their own grant. The checked address is the
+// one connected to: there is no second lookup.
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
+import { networkInterfaces } from "node:os";
 import { AgentError } from "../../../../sdk/errors.ts";
+import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
+import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
 import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 
@@ -12,58 +15,102 @@ export interface ResolvedAddress {
   readonly family: 4 | 6;
 }
 
-/** Loopback, link-local, multicast and unspecified addresses. One list per family, because ::ffff:0:0/96 would match all of IPv4. */
-const RESTRICTED = { 4: new BlockList(), 6: new BlockList() } as const;
-for (const [network, bits] of [
-  ["0.0.0.0", 8],
-  ["127.0.0.0", 8],
-  ["169.254.0.0", 16],
-  ["224.0.0.0", 3],
-] as const) {
-  RESTRICTED[4].addSubnet(network, bits, "ipv4");
-}
-for (const [network, bits] of [
-  ["::", 127],
-  ["fe80::", 10],
-  ["ff00::", 8],
-  ["64:ff9b::", 96],
-  ["::ffff:0:0", 96],
-] as const) {
-  RESTRICTED[6].addSubnet(network, bits, "ipv6");
+/** What the system knows about names and addresses. */
+export interface Resolver {
+  lookup(name: string): Promise<readonly string[]>;
+  ownAddresses(): readonly string[];
 }
 
-function isLocalhost(name: string): boolean {
-  return /^(.+\.)?localhost\.?$/i.test(name);
+const SYSTEM_RESOLVER: Resolver = {
+  lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+  ownAddresses: () => Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+};
+
+/** The resolver would end a name at a zero byte, and so look up another name than the granted one. */
+const HOST_NAME = /^[^\p{Cc}\s/\\@?#:%[\]]+$/u;
+
+/** A connection to an unspecified address reaches loopback. */
+const isLoopback = subnets("0.0.0.0/8", "127.0.0.0/8", "::/127");
+/** Link-local, multicast and broadcast addresses. The last two are loopback and link-local addresses behind NAT64. */
+const isOnLink = subnets(
+  "169.254.0.0/16",
+  "224.0.0.0/3",
+  "fe80::/10",
+  "ff00::/8",
+  "64:ff9b::7f00:0/104",
+  "64:ff9b::a9fe:0/112",
+);
+
+function familyName(address: string): "ipv4" | "ipv6" {
+  return isIP(address) === 6 ? "ipv6" : "ipv4";
 }
 
-function isRestricted({ address, family }: ResolvedAddress): boolean {
-  return RESTRICTED[family].check(address, family === 6 ? "ipv6" : "ipv4");
+function subnets(...networks: readonly string[]): (address: string) => boolean {
+  const list = new BlockList();
+  for (const [network = "", bits] of networks.map((one) => one.split("/")))
+    list.addSubnet(network, Number(bits), familyName(network));
+  return (address) => list.check(address, familyName(address));
 }
 
-/** Resolves a granted host. Rejects with AgentError `generic` (unknown name), or PluginError `permission-denied` if it has only restricted addresses. */
+/** Whether the grant of a name covers one of its addresses. */
+function isCovered(name: string, address: string, grants: Grants, resolver: Resolver): boolean {
+  const [plain = ""] = normalizeHost(address).split("%");
+  const isLocalhost = name === "localhost" || (name.endsWith(".localhost") && grants.isParameterHost(name));
+  if (isLocalhost || isLoopback(plain)) return isLocalhost && isLoopback(plain);
+  if (isOnLink(plain)) return false;
+
+  // An operator often names a service by the name of its virtual IP, or of the node.
+  return grants.isParameterHost(name) || !resolver.ownAddresses().some((own) => normalizeHost(own) === plain);
+}
+
+async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
+  if (!HOST_NAME.test(name))
+    throw new AgentError("generic", `${JSON.stringify(name)} is not a host name.`, { systemCode: "ENOTFOUND" });
+  try {
+    return await resolver.lookup(name);
+  } catch (error) {
+    throw new AgentError("generic", `The name ${name} cannot be resolved (${systemCode(error)}).`, {
+      cause: error,
+      systemCode: systemCode(error) || undefined,
+    });
+  }
+}
+
+/** The addresses of a granted host that may be used. Rejects with AgentError `generic` (unknown name), or with a denial if there is none. */
 export async function resolveGranted(
   host: string,
   port: number,
   grants: Grants,
   protocol: "tcp" | "udp" = "tcp",
+  resolver = SYSTEM_RESOLVER,
 ): Promise<readonly ResolvedAddress[]> {
+  const withFamily = (address: string): ResolvedAddress => ({ address, family: isIP(address) === 6 ? 6 : 4 });
   const bare = host.replace(/^\[|\]$/g, "");
-  const written = isIP(bare);
-  if (written === 4 || written === 6) return [{ address: bare, family: written }];
-  let found: readonly { readonly address: string; readonly family: number }[];
-  try {
-    found = await lookup(bare, { all: true });
-  } catch (error) {
-    throw new AgentError("generic", `The name ${bare} cannot be resolved (${systemCode(error)}).`, {
-      cause: error,
-      systemCode: systemCode(error) || undefined,
-    });
-  }
-  const addresses = found.map(({ address, family }): ResolvedAddress => ({ address, family: family === 6 ? 6 : 4 }));
-  if (isLocalhost(bare)) return addresses.filter(isRestricted);
-  const unrestricted = addresses.filter((address) => !isRestricted(address));
-  if (unrestricted.length > 0) return unrestricted;
-  const granted = addresses.slice(0, 1);
-  for (const { address } of granted) grants.check({ kind: "net", address, port, protocol });
-  return granted;
+  if (isIP(bare) !== 0) return [withFamily(bare)];
+
+  const found = await addressesOf(bare, resolver);
+  const request = (address: string): GrantRequest => ({ kind: "net", address, port, protocol });
+  const covered = found.filter((address) => isCovered(normalizeHost(bare), address, grants, resolver));
+  const granted = found.filter((address) => !covered.includes(address) && grants.allows(request(address)));
+  const usable = found.filter((address) => covered.includes(address) || granted.includes(address));
+
+  // The check writes the audit log, or throws the denial.
+  for (const address of usable.length === 0 ? found.slice(0, 1) : granted) grants.check(request(address));
+  return usable.map(withFamily);
+}
+
+/** The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that address. */
+export function grantsForUrl(grants: Grants, url: URL): Grants {
+  const asUrl = (request: GrantRequest): GrantRequest => {
+    if (request.kind !== "net" || "url" in request) return request;
+    const [address = ""] = request.address.split("%");
+    const direct = new URL(url);
+    direct.hostname = isIP(address) === 6 ? `[${address}]` : address;
+    return { kind: "net", url: direct.href };
+  };
+  return {
+    check: (request) => grants.check(asUrl(request)),
+    allows: (request) => grants.allows(asUrl(request)),
+    isParameterHost: (name) => grants.isParameterHost(name),
+  };
 }

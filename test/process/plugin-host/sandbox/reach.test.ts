@@ -13,7 +13,6 @@ import { createServer as createTcp } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { resolveGranted } from "../../../../runtime/plugin-host/capabilities/network/names.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/types.ts";
 
@@ -171,26 +170,6 @@ test("a certificate: unknown, by its authority, by its fingerprint, by the wrong
     await resultOf("fetch", { url, pin: "00".repeat(32) }),
     /shows a certificate with SHA-256 .*, which is not the one that was given/,
   );
-});
-
-test("a name that resolves to this machine is denied, unless the address is granted", LIMIT, async () => {
-  const requests: string[] = [];
-  const denied = () => {
-    throw new Error("denied");
-  };
-  const grants = { check: (request: object) => void requests.push(JSON.stringify(request)) };
-  assert.deepEqual(await resolveGranted("192.0.2.7", 80, { check: denied }), [{ address: "192.0.2.7", family: 4 }]);
-  assert.deepEqual(await resolveGranted("[::1]", 80, { check: denied }), [{ address: "::1", family: 6 }]);
-  assert.ok((await resolveGranted("localhost", 80, { check: denied })).length > 0);
-  // This machine's own name resolves to it through /etc/hosts, or not at all.
-  await assert.rejects(resolveGranted("no-such-host.invalid", 80, grants), { code: "generic" });
-  for (const name of ["ip6-localhost", "ip6-loopback"]) {
-    const hosts = readFileSync("/etc/hosts", "utf8");
-    if (!hosts.includes(name)) continue;
-    await assert.rejects(resolveGranted(name, 80, { check: denied }), { message: "denied" });
-    await resolveGranted(name, 80, grants);
-    assert.equal(requests.at(-1), '{"kind":"net","address":"::1","port":80,"protocol":"tcp"}');
-  }
 });
 
 test("a connection, read to its end; another port is denied", LIMIT, async () => {

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import type { Permissions } from "systole/sdk";
 import { createGrants, permissionProblem } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import { codeLoadingVariables } from "../../../../sdk/grants/environment.ts";
-import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
+import { type GrantRequest, httpRequests } from "../../../../sdk/grants/requests.ts";
 import { runs } from "../../../runs.ts";
 
 function allowed(permissions: Permissions, values: Readonly<Record<string, unknown>>, request: GrantRequest): boolean {
@@ -214,6 +214,36 @@ test("URLs: a query in the pattern allows exactly its fields", () => {
     ["cm", "cm?cmnd=Power", "cm?cmnd=Reset&user=a%26b+c", "cm?cmnd=Power&user=a%26b+c&cmnd=Reset"].map((rest) =>
       url(`http://h/${rest}`),
     ),
+  );
+});
+
+test("a wildcard in a host matches what the pattern shows", () => {
+  const tcp = (address: string): GrantRequest => ({ kind: "net", address, port: 80, protocol: "tcp" });
+  check({ net: ["*.example:80/tcp"] }, {}, [tcp("a.b.example")], [tcp("::1%.example")]);
+  check({ net: ["*:80/tcp", "https://*/a"] }, {}, [tcp("fe80::1%eth0"), url("https://[2001:db8::1]/a")], []);
+  check(
+    { net: ["192.0.2.*:80/tcp"] },
+    {},
+    [tcp("192.0.2.7")],
+    [tcp("192.0.2.example"), url("http://192.0.2.example/")],
+  );
+  for (const hidden of ["http://h\uE000/", "http://h/%EE%80%80"])
+    assert.match(permissionProblem({ net: [hidden] }, new Set()) ?? "", /U\+E000/);
+});
+
+test("URLs: an @ after the host names no other host", () => {
+  for (const address of ["http://h?to=a@other", "http://h#@other", "http://user:p@ss@h"])
+    check({ net: ["{address}"] }, { address }, [url(address)], [url("http://other/")]);
+});
+
+test("URLs: a Host header needs a grant only for another host, with the same query", () => {
+  const withHost = (host: string) => httpRequests("http://h:81/cm?a=1", [["Host", host]], undefined);
+  const net = ["http://h:81/cm?a=1", "http://i/cm?a=1"];
+  check(
+    { net },
+    {},
+    ["H:81", "h", "i"].flatMap(withHost),
+    ["j", "h:82"].flatMap((host) => withHost(host).slice(1)),
   );
 });
 

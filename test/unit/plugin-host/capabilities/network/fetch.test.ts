@@ -8,7 +8,7 @@ import { fetchBuffered } from "../../../../../runtime/plugin-host/capabilities/n
 
 const never = new AbortController().signal;
 /** Allows every request. */
-const everything = { check: () => undefined };
+const everything = { check: () => undefined, allows: () => true, isParameterHost: () => false };
 const seen: string[] = [];
 let base = "";
 

@@ -6,7 +6,7 @@ import { grantedUdp } from "../../../../../runtime/plugin-host/capabilities/netw
 
 const GROUP = "239.66.7.8";
 const ANY = "0.0.0.0";
-const granted = { check: () => undefined };
+const granted = { check: () => undefined, allows: () => true, isParameterHost: () => false };
 
 test("a socket receives from its groups and broadcast, and sends to them over its interface", async (t) => {
   const closing = new AbortController();
@@ -46,6 +46,7 @@ test("while an interface is missing, nothing is sent, and that is logged once", 
 
 test("a group needs a permission as any address does", async () => {
   const refusing = {
+    ...granted,
     check(request: unknown) {
       if (JSON.stringify(request).includes(GROUP)) throw new Error("refused");
     },
