@@ -181,6 +181,7 @@ function pluginSettings(config: NodeConfig) {
     alertFolders,
     fenceFolders,
     agentFolders,
+    agentEnvironment: config.agentEnvironment,
     socket,
     sandbox,
     ...given({ arbiter: config.arbiter }),

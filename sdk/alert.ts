@@ -48,7 +48,7 @@ export interface FencingAlert extends AlertFacts {
   readonly kind: "fencing";
   /** The target node. (CRM_alert_node) */
   readonly node: string;
-  /** (CRM_alert_task) */
+  /** (part of CRM_alert_desc) */
   readonly action: "off" | "on" | "reboot";
   /** Whether the requested power state was confirmed. (CRM_alert_rc: 0, else 1) */
   readonly ok: boolean;

@@ -33,6 +33,7 @@ import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
 import { checkUse, type Lookup } from "./catalogue/use-check.ts";
+import { agentEnvironment } from "./classes/agent-environment.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
 import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
@@ -150,7 +151,8 @@ function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, dep
 
 function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
   const { alertFolders: directories = [], version = "", sandbox } = options;
-  return new AlertCalls(plugins, deps, { directories, version, nobody: sandbox.uid ?? NOBODY });
+  const environment = agentEnvironment("alert", options);
+  return new AlertCalls(plugins, deps, { directories, version, environment, nobody: sandbox.uid ?? NOBODY });
 }
 
 /** Routes agent calls to plugins or built-in classes, which share the start records. `onPlugin` receives the calls of plugins. */

@@ -90,7 +90,9 @@ export interface PluginHostOptions {
   readonly fenceFolders?: readonly string[];
   /** Directories of OCF agents, with a subdirectory per provider. */
   readonly agentFolders?: readonly string[];
-  /** The node's control socket, for the cluster tools of OCF agents. */
+  /** Variables for installed agents, such as a proxy. */
+  readonly agentEnvironment?: Readonly<Record<string, string>>;
+  /** The node's control socket, for the cluster tools of installed agents. */
   readonly socket?: string;
   readonly arbiter?: ArbiterSetting;
   /** Systole's version, for alert programs. */

@@ -6,6 +6,10 @@ import { NAME, nodeListSchema } from "../model/node-list.ts";
 
 const MAX_TRUSTED_KEYS = 64;
 
+const VARIABLE_NAME = "^[A-Za-z_][A-Za-z0-9_]*$";
+/** A zero byte would end the variable. */
+const VARIABLE_VALUE = "^[^\\x00]*$";
+
 const closed = { additionalProperties: false } as const;
 const name = Type.String({ pattern: NAME });
 const path = Type.String({ minLength: 1, maxLength: 4096 });
@@ -54,6 +58,11 @@ export const configSchema = Type.Object(
     alertFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),
     fenceFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),
     agentFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),
+    agentEnvironment: Type.Optional(
+      Type.Record(Type.String(), Type.String({ pattern: VARIABLE_VALUE }), {
+        propertyNames: { pattern: VARIABLE_NAME },
+      }),
+    ),
     watchdog: Type.Optional(
       Type.Object(
         { device: Type.Optional(path), timeoutMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 60_000 })) },

@@ -7,6 +7,8 @@
 export interface HostMap {
   /** By lower-case node name. */
   readonly plugs: ReadonlyMap<string, string>;
+  /** The names as written, by plug. Of several nodes with one plug, the last. */
+  readonly nodes: ReadonlyMap<string, string>;
   /** Lower-case names of the nodes with an ambiguous entry. */
   readonly doubtful: ReadonlySet<string>;
   readonly faults: readonly string[];
@@ -20,6 +22,7 @@ const NODE_AND_PLUG = /^((?:\\[\s\S]|[^:=\\])+)[:=]((?:\\[\s\S]|[^\\])+)$/;
 
 export function readHostMap(text: string): HostMap {
   const plugs = new Map<string, string>();
+  const nodes = new Map<string, string>();
   const faults: string[] = [];
   const doubtful = new Set<string>();
   for (const [part] of text.matchAll(PARTS)) {
@@ -36,6 +39,7 @@ export function readHostMap(text: string): HostMap {
       const [node, plug] = [unescaped(match?.[1] ?? ""), unescaped(match?.[2] ?? "")];
       const other = plugs.get(node.toLowerCase());
       plugs.set(node.toLowerCase(), plug);
+      nodes.set(plug, node);
       if (other === undefined || other === plug) continue;
       doubtful.add(node.toLowerCase());
       const both = `${node}:${other},${plug}`;
@@ -45,7 +49,7 @@ export function readHostMap(text: string): HostMap {
     }
   }
   for (const node of doubtful) plugs.delete(node);
-  return { plugs, doubtful, faults };
+  return { plugs, nodes, doubtful, faults };
 }
 
 function unescaped(text: string): string {

@@ -71,6 +71,8 @@ export interface NodeConfig {
   readonly fenceFolders: readonly string[];
   /** Each has one subdirectory of OCF agents for each provider. */
   readonly agentFolders: readonly string[];
+  /** Variables for installed agents. Their values may be secret. */
+  readonly agentEnvironment: Readonly<Record<string, string>>;
   readonly watchdog: WatchdogSettings;
   /** File that records every use of a permission by a plugin, and every control API request. Default: none. */
   readonly audit?: string;
@@ -318,6 +320,7 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     alertFolders: config.alertFolders?.map(absolute) ?? ALERT_DIRECTORIES,
     fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_DIRECTORIES,
     agentFolders: config.agentFolders?.map(absolute) ?? AGENT_DIRECTORIES,
+    agentEnvironment: config.agentEnvironment ?? {},
     watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
     access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },

@@ -79,6 +79,8 @@ async function redactedConfig({ config, plugins }: NodeReportDeps): Promise<obje
   );
   return {
     ...others,
+    // No rule tells which variables hold credentials.
+    agentEnvironment: Object.fromEntries(Object.keys(config.agentEnvironment).map((name) => [name, BLOT])),
     transport: { name: transport.name, parameters },
     pluginSignatures: { policy: pluginSignatures.policy },
     ...(arbiter === undefined ? {} : { arbiter: await plugins.shownArbiter(arbiter) }),

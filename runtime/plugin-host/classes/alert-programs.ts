@@ -15,10 +15,17 @@ export interface AlertPrograms {
   readonly version: string;
   /** The uid to use if Pacemaker's user does not exist. */
   readonly nobody: number;
+  /** Variables that all programs get. */
+  readonly environment: Readonly<Record<string, string>>;
 }
 
 const PACEMAKER_USER = "hacluster";
 const PASSWD = "/etc/passwd";
+
+/** Pacemaker sets each variable under its earlier name too. */
+const PREFIXES = ["CRM_alert_", "CRM_notify_"];
+/** Pacemaker's word for every fencing action. The description names the action. */
+const FENCING_TASK = "st_notify_fence";
 
 const EXIT_TEXTS: Readonly<Record<number, string>> = {
   0: "ok",
@@ -44,7 +51,7 @@ function factsOf(alert: Alert): Record<string, string> {
     case "fencing": {
       const by = alert.by === undefined ? "" : ` by ${alert.by}`;
       const desc = `Operation ${alert.action} of ${alert.node}${by} for systole@${alert.sender}: ${alert.ok ? "OK" : alert.reason}`;
-      return { node: alert.node, task: alert.action, desc, rc: alert.ok ? "0" : "1" };
+      return { node: alert.node, task: FENCING_TASK, desc, rc: alert.ok ? "0" : "1" };
     }
     case "resource": {
       const { status, rc } = alert;
@@ -86,7 +93,9 @@ function alertVariables(alert: Alert, version: string): Readonly<Record<string, 
     recipient: recipient ?? "",
     ...factsOf(alert),
   };
-  return Object.fromEntries(Object.entries(facts).map(([name, value]) => [`CRM_alert_${name}`, asVariable(value)]));
+  return Object.fromEntries(
+    PREFIXES.flatMap((prefix) => Object.entries(facts).map(([name, value]) => [prefix + name, asVariable(value)])),
+  );
 }
 
 /** A variable ends at a zero byte. */
@@ -98,14 +107,14 @@ function asVariable(text: string): string {
 export async function runAlertProgram(
   { id, path, parameters }: AlertSink,
   alert: Alert | undefined,
-  { directories, nobody, version }: AlertPrograms,
+  { directories, nobody, version, environment }: AlertPrograms,
   deps: RunContext,
 ): Promise<void> {
   const text = `Programs for alerts come from ${directories.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
   const program = await allowedProgram({ subject: id, path, settings: parameters }, { directories, text });
   if (alert === undefined) return;
   const user = await unprivileged(nobody);
-  const env = { HOME: "/", ...parameters, ...alertVariables(alert, version) };
+  const env = { HOME: "/", ...environment, ...parameters, ...alertVariables(alert, version) };
   await runCommand(program, [], { env }, { ...deps, ...given({ user }) });
 }
 

@@ -6,12 +6,12 @@ import { runCommand } from "../../os/programs/run.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import { exitStatusOf } from "../../services/executor/ocf.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
-import { toolVariables } from "./cluster-tools.ts";
+import { agentEnvironment } from "./agent-environment.ts";
 import { OcfAgents } from "./installed-ocf-agents.ts";
 import { ocfScripts } from "./ocf-scripts.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
 import { GENERIC, NOT_INSTALLED } from "./service-common.ts";
-import { systemServices } from "./system-services.ts";
+import { SYSTEM_PATHS, systemServices } from "./system-services.ts";
 
 export interface DirectOptions {
   /** Those of OCF agents. */
@@ -29,10 +29,9 @@ export interface DirectResult extends ScriptResult {
 }
 
 export async function callDirectly(written: AgentCall, options: DirectOptions): Promise<DirectResult> {
-  const tools = toolVariables(options.socket);
-  const classes = new Map<string, AgentClass>(
-    Object.entries({ ocf: ocfScripts(new OcfAgents(options.directories, tools), tools), ...systemServices() }),
-  );
+  const shared = agentEnvironment("resource", options);
+  const ocf = ocfScripts(new OcfAgents(options.directories, shared), shared);
+  const classes = new Map<string, AgentClass>(Object.entries({ ocf, ...systemServices(SYSTEM_PATHS, shared) }));
   const silent = { stdout: "", stderr: "" };
   const kind = classes.get(written.resource.class);
   if (kind === undefined) return { code: NOT_INSTALLED, reason: "Nothing here runs this class of agents", ...silent };

@@ -8,6 +8,7 @@ import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { agentRefusal, plugArgument, switchesOutlets } from "../../model/fence-agents.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { isSecretName } from "../../model/secrets.ts";
+import { readHostMap } from "../../model/values/host-map.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import { canFence, PROVIDES, targetName, UNFENCING } from "../../services/fencer/devices.ts";
@@ -28,12 +29,14 @@ const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 export class FenceAgents {
   readonly installed: InstalledFenceAgents;
   readonly #nodeName: string;
+  readonly #environment: Readonly<Record<string, string>>;
   /** Ids of the devices that have unfenced this node. */
   readonly #unfenced = new Set<string>();
 
-  constructor(directories: readonly string[], nodeName: string) {
-    this.installed = new InstalledFenceAgents(directories);
+  constructor(directories: readonly string[], nodeName: string, environment: Readonly<Record<string, string>> = {}) {
+    this.installed = new InstalledFenceAgents(directories, environment);
     this.#nodeName = nodeName;
+    this.#environment = environment;
   }
 
   /** Whether the agent fences storage rather than power. Rejects if it is unusable. */
@@ -62,7 +65,8 @@ export class FenceAgents {
     const [program = agent.path, ...args] = [...prefix, agent.path];
     const runForPlug = (plug: string | undefined): Promise<RunResult> => {
       const options = { ...optionsOf(device.parameters, plug, agent), action };
-      return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, deps);
+      const input = linesOf(device.id, options);
+      return runCommand(program, args, { input, env: this.#environment, allowFailure: true }, deps);
     };
     const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
@@ -125,11 +129,13 @@ function optionsOf(
   if (target === undefined) return options;
   const declared = metadata.parameters.map(({ name }) => name);
   const argument = plugArgument(parameters, declared);
+  // An agent without a plug has only this option to learn what the map says.
   if (argument === undefined) return { ...options, nodename: target };
   // One line only for the plug: of two, the later one would win.
   const others = Object.entries(options).filter(([name]) => !argument.aliases.includes(name));
   const plug = (argument.isFixed ? options[argument.name] : undefined) ?? target;
-  return { ...Object.fromEntries(others), nodename: target, [argument.name]: plug };
+  const nodename = readHostMap(parameters["pcmk_host_map"] ?? "").nodes.get(target) ?? target;
+  return { ...Object.fromEntries(others), nodename, [argument.name]: plug };
 }
 
 function linesOf(id: string, options: Readonly<Record<string, string>>): string {

@@ -32,11 +32,13 @@ export interface FenceAgent {
 /** Finds fence agents, and caches their metadata until their file changes. */
 export class InstalledFenceAgents {
   readonly #directories: readonly string[];
+  readonly #environment: RunContext["childEnvironment"];
   /** By path and mtime. */
   readonly #metadata = new Map<string, Promise<AgentMetadata>>();
 
-  constructor(directories: readonly string[]) {
+  constructor(directories: readonly string[], environment: RunContext["childEnvironment"] = {}) {
     this.#directories = directories;
+    this.#environment = environment;
   }
 
   /** Rejects with an AgentError if it is missing, may not run, or has no metadata. `subject` begins the message. */
@@ -54,7 +56,7 @@ export class InstalledFenceAgents {
     const key = `${path} ${statSync(path).mtimeMs}`;
     let metadata = this.#metadata.get(key);
     if (metadata === undefined) {
-      metadata = readMetadata(type, path, environment);
+      metadata = readMetadata(type, path, { ...this.#environment, ...environment });
       this.#metadata.set(key, metadata);
       // The failure may be transient, and the next fence needs the agent.
       metadata.catch(() => this.#metadata.delete(key));

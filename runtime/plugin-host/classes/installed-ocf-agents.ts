@@ -1,7 +1,7 @@
 // Finds installed OCF agents such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2, and caches their metadata until their file changes.
 
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -11,6 +11,8 @@ import { allowedProgram } from "./allowed-programs.ts";
 
 /** Far longer than an agent needs to print its metadata. */
 const METADATA_TIMEOUT_MS = 10_000;
+
+export const REASON_PREFIX = "ocf-exit-reason:";
 
 const EMPTY_METADATA: AgentMetadata = { summary: "", standard: "1.0", parameters: [], actions: [] };
 
@@ -97,14 +99,23 @@ export class OcfAgents {
   }
 }
 
+/** The variables of the OCF API that every action gets. */
+export function apiVariables({ path, root }: FoundAgent): Readonly<Record<string, string>> {
+  return {
+    OCF_ROOT: root,
+    OCF_RA_VERSION_MAJOR: "1",
+    OCF_RA_VERSION_MINOR: "1",
+    OCF_EXIT_REASON_PREFIX: REASON_PREFIX,
+    OCF_RESOURCE_PROVIDER: basename(dirname(path)),
+    OCF_RESOURCE_TYPE: basename(path),
+  };
+}
+
 /** What the agent prints for `meta-data`. */
-export async function ocfMetadataText(
-  { path, root }: FoundAgent,
-  environment: RunContext["childEnvironment"],
-): Promise<string> {
-  const childEnvironment = { ...environment, OCF_ROOT: root };
+export async function ocfMetadataText(agent: FoundAgent, environment: RunContext["childEnvironment"]): Promise<string> {
+  const childEnvironment = { ...environment, ...apiVariables(agent) };
   const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
-    runCommand(path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
+    runCommand(agent.path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
   );
   return stdout;
 }

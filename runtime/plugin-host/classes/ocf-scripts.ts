@@ -7,10 +7,9 @@ import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
-import type { OcfAgents } from "./installed-ocf-agents.ts";
+import { apiVariables, type OcfAgents, REASON_PREFIX } from "./installed-ocf-agents.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 
-const REASON_PREFIX = "ocf-exit-reason:";
 /** An operation attribute that agents get without a prefix. */
 const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
@@ -28,7 +27,7 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
       const metadata = await agents.metadata(found);
       const reload = metadata === undefined ? undefined : reloadAction(metadata);
       const action = call.verb === "reload" && reload !== undefined ? reload : actionOf(call.verb);
-      const environment = { ...sharedEnvironment, OCF_ROOT: found.root, ...variablesOf(call) };
+      const environment = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf(call) };
       return { path: found.path, args: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
     },
     interpret: (result) => ({ code: result.code, reason: reasonOf(result) }),
@@ -43,13 +42,7 @@ function notesOf(metadata: AgentMetadata): ParameterNotes {
 /** Zero bytes are replaced, because they would end a variable. */
 function variablesOf({ resource, parameters, meta, timeoutMs, intervalMs }: AgentCall): Record<string, string> {
   const variables: Record<string, string> = {
-    OCF_RA_VERSION_MAJOR: "1",
-    OCF_RA_VERSION_MINOR: "1",
-    OCF_EXIT_REASON_PREFIX: REASON_PREFIX,
-    OCF_OUTPUT_FORMAT: "text",
     OCF_RESOURCE_INSTANCE: resource.id,
-    OCF_RESOURCE_TYPE: resource.type,
-    OCF_RESOURCE_PROVIDER: resource.provider ?? "",
     OCF_RESKEY_crm_feature_set: CRM_FEATURE_SET,
     OCF_RESKEY_CRM_meta_timeout: `${Math.round(timeoutMs)}`,
   };

@@ -21,8 +21,12 @@ export const SYSTEM_PATHS: SystemPaths = {
 /** Exit codes of `status` for a dead service, with or without a pid file or lock. */
 const DEAD = new Set([1, 2, 3]);
 
-export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", AgentClass> {
-  const [lsb, systemd] = [initScripts(paths), systemdUnits(paths)];
+/** `environment`: variables for init scripts. A unit has its own. */
+export function systemServices(
+  paths: SystemPaths = SYSTEM_PATHS,
+  environment: Readonly<Record<string, string>> = {},
+): Record<"lsb" | "systemd" | "service", AgentClass> {
+  const [lsb, systemd] = [initScripts(paths, environment), systemdUnits(paths)];
   const present = () => (existsSync(paths.runtimeDirectory) ? systemd : lsb);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
@@ -31,13 +35,16 @@ export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" 
   return { lsb, systemd, service };
 }
 
-function initScripts({ initScripts: directory }: SystemPaths): AgentClass {
+function initScripts(
+  { initScripts: directory }: SystemPaths,
+  environment: Readonly<Record<string, string>>,
+): AgentClass {
   return {
     async command(call): Promise<ScriptCommand> {
       const action = verbFor(call, { monitor: "status", start: "start", stop: "stop", reload: "reload" });
       const path = join(directory, call.resource.type);
       if (!existsSync(path)) throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
-      return { path, args: [action] };
+      return { path, args: [action], environment };
     },
     interpret(result, { verb }) {
       // A script may report a stopped service as a failure.

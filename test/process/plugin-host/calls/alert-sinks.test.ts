@@ -218,7 +218,7 @@ test("a program gets the alert in Pacemaker's variables, and runs unprivileged",
   chmodSync(seen, 0o777);
   const path = program(
     "alert_file.sh",
-    `env | grep -E '^(CRM_|debug|SYSTOLE)' | sort > "$CRM_alert_recipient"; id -u > "$CRM_alert_recipient.user"; echo "$#" >> "$CRM_alert_recipient.user"`,
+    `env | grep -E '^(CRM_alert|debug|SYSTOLE)' | sort > "$CRM_alert_recipient"; id -u > "$CRM_alert_recipient.user"; echo "$#" >> "$CRM_alert_recipient.user"`,
   );
   const file = join(seen, "alert");
   assert.deepEqual(await call({ path, recipient: file, parameters: { debug: "yes" } }), { outcome: "done" });
