@@ -4,7 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { parseAgentName, parseFenceAgentName } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-requirements.ts";
-import { nearest } from "../model/nearest.ts";
+import { didYouMean, nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { hasCode, refused, SystoleError } from "../os/errors.ts";
@@ -86,14 +86,19 @@ async function pluginNamed(
   kind: keyof typeof KIND_TEXTS = "resource-agent",
 ): Promise<Plugin> {
   const { what, others } = KIND_TEXTS[kind];
-  const missing = (hint = ` ${others}`): SystoleError =>
-    refused("not-found", `There is no ${what} "${agentName}".${hint} "systole plugin list" shows what there is.`);
+  const missing = (hint = ""): SystoleError =>
+    refused(
+      "not-found",
+      `There is no ${what} "${agentName}".${hint || ` ${others}`} "systole plugin list" shows what there is.`,
+    );
   // No timeout here: the node limits the start of a plugin, and knows how busy its machine is.
   const { plugins } = await connection
     .call("plugin-describe", { name: referenceOf(kind, name) })
-    .catch((error: unknown) => {
+    .catch(async (error: unknown) => {
       if (!hasCode(error, "not-found")) throw error;
-      throw missing(/ Did you mean "[^"]+"\?$/.exec(error.message)?.[0]);
+      const { plugins: all } = await connection.call("plugin-list", {});
+      const names = all.filter((plugin) => plugin.kind === kind).map((plugin) => plugin.name);
+      throw missing(didYouMean(name, names));
     });
   const found = plugins.find((plugin) => plugin.problem === undefined || plugin.verbs.length > 0);
   if (found !== undefined) return found;

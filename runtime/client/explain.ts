@@ -3,17 +3,18 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
+import { failedFences } from "../model/status/risks.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";
-import { type ReportLine, reportLines } from "../services/scheduler/explain/format-report.ts";
+import { type FailureCheck, type ReportLine, reportLines } from "../services/scheduler/explain/format-report.ts";
 import type { Planned } from "../services/scheduler/explain/remedies/smallest-change.ts";
 import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import type { Connection } from "./connection.ts";
 import { queryReport } from "./session.ts";
-import { failedFences, statusOfReport } from "./status-of-report.ts";
+import { statusOfReport } from "./status-of-report.ts";
 
 /** Why a resource runs where it does, or does not run, as lines. */
 export async function explainResource(connection: Connection, resource: string): Promise<string[]> {
@@ -50,8 +51,12 @@ function resourceIds({ name, attributes: { id }, children }: Element): string[] 
 }
 
 /** With `status`, also what only a running cluster knows: why it lacks quorum, and the progress of fencing. */
-export function explanationLines(report: ExplainReport, status?: ClusterStatus): ReportLine[] {
-  const lines = reportLines(report);
+export function explanationLines(
+  report: ExplainReport,
+  status?: ClusterStatus,
+  hasFailed?: FailureCheck,
+): ReportLine[] {
+  const lines = reportLines(report, hasFailed);
   const notes = status === undefined ? [] : liveNotes(status, report);
   return notes.length === 0 ? lines : [...lines, { depth: 0, text: "" }, ...notes.map((text) => ({ depth: 0, text }))];
 }

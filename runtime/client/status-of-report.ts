@@ -2,6 +2,7 @@
 
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
+import { failedFences } from "../model/status/risks.ts";
 import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { runToCompletion, type Steps } from "../model/steps.ts";
@@ -74,17 +75,6 @@ function arbiterOf({ arbiter, nodes }: StatusReport): Pick<StatusExtras, "arbite
       }),
     },
   };
-}
-
-/** A failed fence is reported for as long as the node is unclean, however old the event is and during retries. */
-export function failedFences(status: ClusterStatus): string[] {
-  return status.nodes.flatMap(({ name, state }) => {
-    const last = status.fencingHistory.findLast((record) => record.target === name && record.state !== "pending");
-    if (state !== "unclean" || last?.state !== "failed") return [];
-    return [
-      `${name} could not be fenced (${last.text ?? "no reason was given"}), so what it may run is not started elsewhere. Repair the fence device, or switch ${name} off and say so with "systole fence confirm ${name}".`,
-    ];
-  });
 }
 
 /** The services report pending operations; only the plugin host knows of a call that hangs. */

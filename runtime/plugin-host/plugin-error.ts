@@ -6,6 +6,8 @@ import { oneLine } from "../model/one-line.ts";
 export class PluginError extends Error {
   override readonly name = "PluginError";
   readonly code: PluginErrorCode;
+  /** The message without the remedy. */
+  readonly problem: string;
   /** Transient: a process exited or was too slow, perhaps because the machine was busy. */
   readonly isTransient: boolean;
 
@@ -13,6 +15,7 @@ export class PluginError extends Error {
   constructor(code: PluginErrorCode, what: string, options: ErrorOptions & { readonly isTransient?: boolean } = {}) {
     super(`${oneLine(what)} ${PLUGIN_ERRORS[code]}`, options);
     this.code = code;
+    this.problem = oneLine(what);
     this.isTransient = options.isTransient ?? false;
   }
 }

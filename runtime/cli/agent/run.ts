@@ -4,7 +4,6 @@
 import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
-import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { orPluginFailure } from "../../client/plugins/bundle.ts";
 import { given } from "../../kernel/objects.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
@@ -179,8 +178,7 @@ async function validate(
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
     // The remedy applies only to a cluster.
-    const reason = error.message.replace(` ${PLUGIN_ERRORS[error.code]}`, "");
-    return { rc: NOT_CONFIGURED, status: "done", reason };
+    return { rc: NOT_CONFIGURED, status: "done", reason: error.problem };
   }
 }
 

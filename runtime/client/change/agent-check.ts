@@ -40,11 +40,16 @@ export async function refuseUnusable(
   if (refused.length === 0) {
     return found.filter((problem) => !isTargeted || !before.has(problemText(problem))).map(format);
   }
-  // A misspelt name also leaves the right one missing, which would only distract.
+  // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
   const unknown = isTargeted ? refused.filter(({ code }) => code === "unknown-parameter") : [];
   if (unknown.length > 0) {
-    const texts = unknown.map(({ text }) => text.replace(/^\S+ has no parameter/, "Unknown parameter"));
-    throw invalidData("unknown-parameter", `${texts.join(" ")} Nothing was changed.`);
+    const names = pairNames(next, new Set(unknown.map(({ id }) => id))).map((name) => ` "${name}"`);
+    const text = `Unknown parameter${unknown.length === 1 ? "" : "s"}${names.join(",")}. Nothing was changed.`;
+    throw invalidData(
+      "unknown-parameter",
+      text,
+      refused.map((problem) => problem.text),
+    );
   }
   const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
   throw invalidData(
@@ -87,6 +92,11 @@ async function problemsOf(connection: Connection, configuration: Element): Promi
     if (hasCode(error, "node-too-old")) return problemsAtLevelOne(configuration, connection.hello.node);
     throw error;
   }
+}
+
+function pairNames({ name, attributes, children }: Element, ids: ReadonlySet<string | undefined>): string[] {
+  if (name !== "nvpair") return children.flatMap((child) => pairNames(child, ids));
+  return ids.has(attributes["id"]) ? [attributes["name"] ?? ""] : [];
 }
 
 function resourceIds(element: Element): string[] {

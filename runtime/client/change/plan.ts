@@ -56,16 +56,11 @@ export function disruptions(before: Element, after: Element): PlannedAction[] {
 
 /** A plan keeps the promotion scores, but an agent sets them again when its instance restarts. */
 export function reelectionWarnings(actions: readonly PlannedAction[]): string[] {
-  const restarts = actions.filter(({ verb, detail }) => verb === "Restart" && detail.startsWith("Promoted "));
+  const restarts = actions.filter(({ promoted }) => promoted);
   return [...new Set(restarts.map(({ subject }) => baseId(subject)))].map(
     (id) =>
       `The primary of ${id} restarts. Another instance may be promoted instead; what runs with the primary then moves there.`,
   );
-}
-
-/** Whether the action is wanted, but cannot run. */
-export function isBlocked({ reason = "" }: PlannedAction): boolean {
-  return /\bblocked\)?$/.test(reason);
 }
 
 /** The resources that these actions interrupt, and the nodes that they fence. */

@@ -71,9 +71,10 @@ export async function inspectResource(connection: Connection, id: string): Promi
 export function placementOf({ cib, status }: Omit<Readings, "definitions">, id: string): Placement {
   try {
     const report = reportOn(cib, Math.floor(status.epochMs / 1_000), { resource: id, brief: true });
-    const all = explanationLines(report, status)
-      .filter(({ text }) => text !== "")
-      .map((line) => withFailure(line, status));
+    const hasFailed = (instance: string, node: string): boolean =>
+      findStatus(status.resources, baseId(instance))?.activities.some((one) => one.node === node && one.failed) ===
+      true;
+    const all = explanationLines(report, status, hasFailed).filter(({ text }) => text !== "");
     const rest = all.length - MAX_REASON_LINES;
     const lines = all
       .slice(0, MAX_REASON_LINES)
@@ -94,14 +95,6 @@ export function placementOf({ cib, status }: Omit<Readings, "definitions">, id: 
     if (hasCode(error, "not-found")) return { lines: [], rejected: [] };
     throw error;
   }
-}
-
-/** To the scheduler, a failed resource runs until it is stopped. */
-function withFailure(line: ReportLine, { resources }: Readings["status"]): ReportLine {
-  const [statement = "", id = "", node] = /^(\S+) (?:runs|is promoted) on (\S+)/.exec(line.text) ?? [];
-  const activities = line.depth === 0 ? findStatus(resources, baseId(id))?.activities : undefined;
-  if (!activities?.some((one) => one.node === node && one.failed)) return line;
-  return { ...line, text: `${id} has failed, and is kept on ${node}${line.text.slice(statement.length)}` };
 }
 
 async function configured(

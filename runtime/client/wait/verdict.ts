@@ -4,6 +4,7 @@ import { childNamed, type Element, sameElement } from "../../kernel/cib/element.
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
+import { failedFences } from "../../model/status/risks.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -12,7 +13,6 @@ import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
 import type { CibPair } from "../change/types.ts";
 import { whyLines } from "../explain.ts";
-import { failedFences } from "../status-of-report.ts";
 import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
 import {
   type Goal,

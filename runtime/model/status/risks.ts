@@ -1,6 +1,6 @@
-// Per-node risks: nothing has failed yet, but the cluster would not survive the next fault.
+// Per-node risks: what keeps the cluster from recovering from the loss of a node.
 
-import type { NodeStatus } from "./schema.ts";
+import type { ClusterStatus, NodeStatus } from "./schema.ts";
 
 export interface NodeRisk {
   readonly node: string;
@@ -21,5 +21,16 @@ export function nodeRisks(nodes: readonly NodeStatus[], hasDevices: boolean): No
       risks.push({ node, topic: "space", text });
     }
     return risks;
+  });
+}
+
+/** A failed fence is reported for as long as the node is unclean, however old the event is and during retries. */
+export function failedFences(status: ClusterStatus): string[] {
+  return status.nodes.flatMap(({ name, state }) => {
+    const last = status.fencingHistory.findLast((record) => record.target === name && record.state !== "pending");
+    if (state !== "unclean" || last?.state !== "failed") return [];
+    return [
+      `${name} could not be fenced (${last.text ?? "no reason was given"}), so what it may run is not started elsewhere. Repair the fence device, or switch ${name} off and say so with "systole fence confirm ${name}".`,
+    ];
   });
 }

@@ -4,7 +4,6 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { referenceOf } from "../../model/plugin-kinds.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { importTransport } from "../../plugin-host/describing.ts";
@@ -27,7 +26,10 @@ function checkParameters(
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
     const advice = `Correct ${key} in the node's configuration file.`;
-    throw new SystoleError("plugin-invalid", error.message.replace(PLUGIN_ERRORS["plugin-parameters"], advice));
+    throw new SystoleError(
+      "plugin-invalid",
+      error.code === "plugin-parameters" ? `${error.problem} ${advice}` : error.message,
+    );
   }
 }
 

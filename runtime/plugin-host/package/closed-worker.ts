@@ -1,7 +1,7 @@
 // Worker thread that checks one large bundle for closed-check.ts.
 
 import { parentPort, workerData } from "node:worker_threads";
-import { PLUGIN_ERRORS, type PluginErrorCode } from "../../../sdk/errors.ts";
+import type { PluginErrorCode } from "../../../sdk/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { refuseOpenBundle } from "./closed.ts";
 
@@ -14,7 +14,7 @@ function refusalOf(bytes: Uint8Array, shown: string): Refusal {
     return undefined;
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    return { code: error.code, problem: error.message.replace(` ${PLUGIN_ERRORS[error.code]}`, "") };
+    return { code: error.code, problem: error.problem };
   }
 }
 

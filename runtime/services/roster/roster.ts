@@ -225,8 +225,17 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const nodes = ownNodes(sources);
     const removed = notifiedNodes(sources, nodes);
     this.#used = { sources, nodes, removed };
-    const isSame = isSameList(nodes, used?.nodes ?? sources.file) && isSameList(removed, used?.removed ?? []);
-    if (!isSame) this.#order({ order: "use-nodes", nodes, removed });
+    const hasSameNodes = isSameList(nodes, used?.nodes ?? sources.file);
+    if (!hasSameNodes || !isSameList(removed, used?.removed ?? [])) this.#order({ order: "use-nodes", nodes, removed });
+
+    // A member of a primary view has taken part in the change.
+    if (hasSameNodes || this.#isPrimary) return;
+    const names = nodes.map(({ name }) => name).join(", ");
+    this.#event(
+      "nodes-changed",
+      "warning",
+      `The list of nodes has changed while this node was outside the cluster. It now uses: ${names}.`,
+    );
   }
 
   /** Only once the view is established, when the coordinator has dropped the previous view's reports. */

@@ -49,6 +49,10 @@ export interface PlannedAction {
   readonly detail: string;
   /** The cause, if known: "due to ...". */
   readonly reason?: string;
+  /** It is wanted, but cannot run. */
+  readonly blocked?: true;
+  /** For Restart: the instance is promoted now. */
+  readonly promoted?: true;
 }
 
 export interface Problem {

@@ -1,7 +1,6 @@
 // Applies a previewed action, and reports only what was observed.
 
 import { harmsOf, requireBase, requireNoNewHarm } from "../../client/change/approval.ts";
-import { isBlocked } from "../../client/change/plan.ts";
 import type { Approval } from "../../client/change/types.ts";
 import type { ApplyOptions, Cluster } from "../../client/mod.ts";
 import { planFence } from "../../client/nodes/fence-plan.ts";
@@ -71,7 +70,7 @@ async function cleanupApproved(
   await requireBase(connection, base, await queryCib(connection));
   const plan = await planCleanup(connection, resource);
   requireNoNewHarm(harms, harmsOf(plan));
-  const starts = plan.actions.filter((action) => action.verb === "Start" && !isBlocked(action));
+  const starts = plan.actions.filter((action) => action.verb === "Start" && !action.blocked);
   const starting = [...new Set(starts.map(({ subject }) => baseId(subject)))];
   return { text: await cluster.resources.cleanup(resource, signal), starting };
 }

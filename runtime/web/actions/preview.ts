@@ -1,7 +1,6 @@
 // Previews an action. The connection is an administrator's, so every text is redacted here.
 
 import { harmsOf, interrupts, requireBase } from "../../client/change/approval.ts";
-import { isBlocked } from "../../client/change/plan.ts";
 import { redactedDiff } from "../../client/change/redacted-diff.ts";
 import type { NewParameters, Secrets } from "../../client/change/secrets.ts";
 import type { Approval, Plan, Preview } from "../../client/change/types.ts";
@@ -125,7 +124,7 @@ function stepsOf({ before, actions, interruptions }: Pick<Preview, "before" | "a
     return {
       verb,
       subject: baseId(subject),
-      detail: `${detail.replace("->", "→")}${isBlocked(action) ? " (blocked)" : ""}`,
+      detail: `${detail.replace("->", "→")}${action.blocked ? " (blocked)" : ""}`,
       interrupts: interrupts(before, action),
       ...given({ downtimeMs: verb === "Stop" ? undefined : estimates.get(baseId(subject)) }),
     };

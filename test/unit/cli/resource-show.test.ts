@@ -92,8 +92,9 @@ test("an invalid operation or parameter prevents the whole change", async (t) =>
   const { node } = await begin(t);
   const before = node.cib;
   assert.equal((await node.run("resource update web --meta priority=1 --op stop on-fail=stop")).code, 1);
-  const { err } = await node.run("resource create app process --param porgram=x");
-  assert.equal(err, 'systole: Unknown parameter "porgram". Did you mean "program"? Nothing was changed.\n');
+  const { error } = JSON.parse((await node.run("resource create app process --param porgram=x --json")).out);
+  assert.equal(error.code, "unknown-parameter");
+  assert.match(error.details[0], /"porgram".*"program"/);
   assert.equal(node.cib, before);
 });
 

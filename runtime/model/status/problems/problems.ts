@@ -3,7 +3,7 @@
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
 import { clusterRemarks } from "../format.ts";
-import { nodeRisks } from "../risks.ts";
+import { failedFences, nodeRisks } from "../risks.ts";
 import type { ClusterStatus } from "../schema.ts";
 import type { States } from "../states.ts";
 import { nodeProblems } from "./nodes.ts";
@@ -76,10 +76,10 @@ function otherProblems(status: ClusterStatus): Problem[] {
   });
   const risks = nodeRisks(nodes, fencing.devices > 0);
   const unfenceable = new Set(risks.filter(({ topic }) => topic === "fencing").map(({ text }) => text));
-  const isFailedFence = (text: string) => nodes.some(({ name }) => text.startsWith(`${name} could not be fenced (`));
+  const failed = new Set(failedFences(status));
   const texts = new Set([
     ...remarks.filter(({ tone }) => tone === "warn").map(({ text }) => text),
-    ...status.problems.filter((text) => !unfenceable.has(text) && !isFailedFence(text)),
+    ...status.problems.filter((text) => !unfenceable.has(text) && !failed.has(text)),
   ]);
   return [...texts].map((text) => {
     const { first, rest } = splitMessage(text);

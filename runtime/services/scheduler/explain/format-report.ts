@@ -20,8 +20,12 @@ export interface ReportLine {
   readonly text: string;
 }
 
+/** Whether an instance has failed on a node. To the scheduler, it runs until it is stopped. */
+export type FailureCheck = (resource: string, node: string) => boolean;
+
 interface Page {
   readonly report: ExplainReport;
+  readonly hasFailed: FailureCheck;
   readonly print: (depth: number, text: string) => void;
   /** The changes printed so far, which other instances of the same resource do not repeat. */
   readonly offered: Set<string>;
@@ -33,10 +37,10 @@ interface Chain extends Page {
   readonly explained: Set<string>;
 }
 
-export function reportLines(report: ExplainReport): ReportLine[] {
+export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () => false): ReportLine[] {
   const { nodeActions, nodeView, instances, afterMaintenance, unanswered } = report;
   const lines: ReportLine[] = [];
-  const page: Page = { report, print: (depth, text) => lines.push({ depth, text }), offered: new Set() };
+  const page: Page = { report, hasFailed, print: (depth, text) => lines.push({ depth, text }), offered: new Set() };
   const paragraph = (...texts: readonly string[]) => {
     if (lines.length > 0) page.print(0, "");
     for (const text of texts) page.print(0, text);
@@ -68,7 +72,7 @@ function printInstance(page: Page, instance: InstanceReport): void {
   const chain = { node, explained: new Set([resource]), ...page };
   const stuck = formatBlocked(instance);
   const headline = stuck === undefined ? undefined : actions.find(({ state }) => state === "blocked");
-  printReasons(chain, 0, stuck ?? formatState(instance), headline?.because ?? because);
+  printReasons(chain, 0, stuck ?? formatState(instance, page.hasFailed), headline?.because ?? because);
   if (stuck !== undefined)
     printReasons(chain, 1, node === undefined ? "it is to be stopped" : `its place is ${node}`, because);
 
@@ -165,7 +169,7 @@ function formatChange({ goal, change, none }: ChangeReport, nodes: readonly stri
 }
 
 /** "web runs on n2", "web is to move from n1 to n2". */
-function formatState(instance: InstanceExplanation): string {
+function formatState(instance: InstanceExplanation, hasFailed: FailureCheck = () => false): string {
   const { resource, node, activeOn, leftFailed, role } = instance;
   const isPromoted = role === "Promoted" && !isBlocked(instance, "promote");
   const now = activeOn.join(" and ");
@@ -177,8 +181,10 @@ function formatState(instance: InstanceExplanation): string {
   if (leftFailed) return `${resource} has failed on ${node}, and is not recovered`;
 
   const demotes = does(instance, "demote");
-  if (!isPromoted) return `${resource} ${demotes ? "is to be demoted" : "runs"} on ${node}`;
-  return `${resource} ${does(instance, "promote") && !demotes ? "is to be" : "is"} promoted on ${node}`;
+  if (!isPromoted && demotes) return `${resource} is to be demoted on ${node}`;
+  if (isPromoted && does(instance, "promote") && !demotes) return `${resource} is to be promoted on ${node}`;
+  if (hasFailed(resource, node)) return `${resource} has failed, and is kept on ${node}`;
+  return `${resource} ${isPromoted ? "is promoted" : "runs"} on ${node}`;
 }
 
 /** Describes a resource whose start or stop is blocked. */

@@ -6,7 +6,6 @@ import type { Assignment, Placement, Source, Term } from "../place/placement.ts"
 import { isStuck } from "./goal.ts";
 import type { Claim, Premise, RoleStep, Tie } from "./step.ts";
 
-/** Callers recognize a blocked action by the last word of its reason. */
 export function reasonOf({ why, blocked, node }: RoleStep, placement: Placement, isDropped: boolean): string {
   if (isDropped) return "due to a cycle or an unsafe step (blocked)";
   return `due to ${causeText(blocked ?? why, placement, node)}${blocked === undefined ? "" : " (blocked)"}`;

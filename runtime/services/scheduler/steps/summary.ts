@@ -44,8 +44,10 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
   const ifBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);
   const stepOf = (operation: RoleStep["operation"]) => path.steps.find((step) => step.operation === operation);
   const action = (verb: string, detail: string, step?: RoleStep): PlannedAction => {
-    const reason = step && reasonOf(step, placement, dropped.has(step));
-    return { verb, subject: instance.id, detail, ...(reason === undefined ? {} : { reason }) };
+    const planned = { verb, subject: instance.id, detail };
+    if (step === undefined) return planned;
+    const reason = reasonOf(step, placement, dropped.has(step));
+    return runs(step, dropped) ? { ...planned, reason } : { ...planned, reason, blocked: true };
   };
 
   const [start, promote, demote, reload] = (["start", "promote", "demote", "reload-agent"] as const).map(stepOf);
@@ -65,7 +67,9 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
     );
     const detail = changeText(instance, stop, start, outcome);
     if (hasFailed(instance, stop)) return [action("Recover", detail)];
-    return [stop.node === start.node ? action("Restart", detail, stop) : action("Move", detail)];
+    if (stop.node !== start.node) return [action("Move", detail)];
+    const restart = action("Restart", detail, stop);
+    return [role === "Promoted" ? { ...restart, promoted: true } : restart];
   }
 
   if (promote !== undefined && role === "Promoted")

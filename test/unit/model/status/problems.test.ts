@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failedFences } from "../../../../runtime/client/status-of-report.ts";
 import { findingsOf } from "../../../../runtime/model/status/check.ts";
 import { healthOf } from "../../../../runtime/model/status/health.ts";
 import { RESTARTED_UNCLEAN } from "../../../../runtime/model/status/nodes.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
-import { nodeRisks } from "../../../../runtime/model/status/risks.ts";
+import { failedFences, nodeRisks } from "../../../../runtime/model/status/risks.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
 import { statesOf } from "../../../../runtime/model/status/states.ts";
 import { NO_QUORUM, nodes, on, parent, primitive, QUORATE, statusWith } from "./statuses.ts";

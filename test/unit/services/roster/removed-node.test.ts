@@ -52,3 +52,15 @@ test("a node that may have been added again ignores it", () => {
   report({ report: "announcement", announcement: { version: 3, nodes: BEFORE.nodes } });
   assert.ok(!ends(report(NOTICE)), "a newer roster was announced");
 });
+
+test("a node outside the cluster reports once that it has learnt of other nodes", () => {
+  const report = withoutQuorum(1, [1, 2, 3, 4], BEFORE);
+  const codes = (version: number, ...ids: number[]) =>
+    report({ report: "announcement", announcement: { version, nodes: list(...ids) } }).flatMap((effect) =>
+      effect.type === "event" ? [effect.event.code] : [],
+    );
+
+  assert.deepEqual(codes(1, 1, 2, 3, 4), []);
+  assert.deepEqual(codes(2, 1, 2, 3, 4, 5), ["nodes-changed"]);
+  assert.deepEqual(codes(2, 1, 2, 3, 4, 5), []);
+});
