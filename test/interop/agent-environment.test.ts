@@ -37,7 +37,7 @@ esac`,
 action=$(echo "$input" | sed -n 's/^action=//p')
 record "fence-$action"
 case $action in
-  metadata) echo '<resource-agent name="fence_recorder"><parameters><parameter name="plug"><content type="string"/></parameter><parameter name="ip"><content type="string"/></parameter></parameters><actions><action name="on"/><action name="off"/><action name="status"/><action name="monitor"/><action name="metadata"/></actions></resource-agent>' ;;
+  metadata) echo '<resource-agent name="fence_recorder"><parameters><parameter name="plug"><content type="string"/></parameter><parameter name="ip"><content type="string"/></parameter></parameters><actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/><action name="metadata"/></actions></resource-agent>' ;;
   off) touch /run/recorded/.off ;;
   status) if [ -e /run/recorded/.off ]; then echo "Status: OFF"; exit 2; fi ;;
 esac`,
