@@ -1,18 +1,17 @@
-// Marks a CIB as one of a running Systole cluster, for the scheduler.
+// Tells the scheduler whether a partition without quorum can start anything.
 //
-// Without quorum, Pacemaker still starts resources under no-quorum-policy freeze and ignore, and `simulate` plans as it does. A node of Systole starts nothing
-// then, so its plans must not stop a service in order to move it, or to make room for another.
+// Pacemaker does under no-quorum-policy freeze and ignore, and its CIBs are planned accordingly. Systole never does, so a plan for one of its own CIBs must
+// not stop a service in order to move it or to make room, nor promise a start.
 
-import { type Element, withAttributes } from "../kernel/cib/element.ts";
-import { isTrue } from "./values/text.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { Properties } from "./cib/properties.ts";
+import { configSection } from "./cib/sections.ts";
 
-const STANDSTILL = "systole-standstill";
-
-/** The same CIB if it has quorum. */
-export function withStandstill(cib: Element): Element {
-  return isTrue(cib.attributes["have-quorum"]) ? cib : withAttributes(cib, { [STANDSTILL]: "1" });
+/** Systole keeps its records in this property set from the first quorum on. */
+export function startsNeedQuorum(cib: Element): boolean {
+  return childNamed(configSection(cib, "crm_config"), "cluster_property_set", "systole-cluster") !== undefined;
 }
 
-export function hasStandstill(cib: Element): boolean {
-  return isTrue(cib.attributes[STANDSTILL]);
+export function keepsServicesWithoutQuorum({ noQuorumPolicy }: Properties): boolean {
+  return noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore";
 }

@@ -5,7 +5,6 @@ import { runTransition } from "../../compat/simulate/run-transition.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { withStandstill } from "../../model/standstill.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -96,7 +95,7 @@ function cibAfterLoss(cib: Element, { node, survivors: { standing }, agentEdits 
   const edited = applyEdits(cib, [...nodeStateUpdate(cib, node, standing, undefined, undefined).edits, ...agentEdits]);
   assert.ok(edited.ok);
   const quorum = { "have-quorum": standing.quorate ? "1" : "0", "no-quorum-panic": "1" };
-  return withStandstill(withAttributes(edited.cib, { ...quorum, "dc-uuid": `${standing.coordinator}` }));
+  return withAttributes(edited.cib, { ...quorum, "dc-uuid": `${standing.coordinator}` });
 }
 
 function cibAfterActions(

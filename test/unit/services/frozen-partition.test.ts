@@ -13,9 +13,9 @@ const prefers = (id: string, node: string, score: number) =>
 function minority(policy: string, constraints: string): Cluster {
   const cluster = new Cluster(
     5,
-    `<crm_config><cluster_property_set id="o"><nvpair id="o-q" name="no-quorum-policy" value="${policy}"/></cluster_property_set></crm_config><nodes/>
-     <resources><primitive id="power" class="stonith" type="systole:dummy"/>${primitive("db")}${primitive("web")}</resources>
-     <constraints>${prefers("power", "n5", 10)}${prefers("db", "n1", 1000)}${prefers("web", "n4", 10)}${constraints}</constraints>`,
+    `<crm_config><cluster_property_set id="o"><nvpair id="o-q" name="no-quorum-policy" value="${policy}"/></cluster_property_set><cluster_property_set id="systole-cluster"/></crm_config><nodes/>
+     <resources><primitive id="power" class="stonith" type="systole:dummy"/>${primitive("base")}${primitive("db")}${primitive("web")}</resources>
+     <constraints>${prefers("power", "n5", 10)}${prefers("base", "n4", 10)}${prefers("db", "n1", 1000)}${prefers("web", "n4", 10)}${constraints}</constraints>`,
   );
   cluster.start(1, 2, 3, 4, 5);
   cluster.view([1, 2, 3, 4, 5]);
@@ -52,6 +52,15 @@ for (const policy of ["freeze", "ignore"]) {
     cluster.view([3, 4, 5]);
     cluster.run(20_000);
     assert.equal(cluster.node(4).services.get("web"), "running");
+  });
+
+  test(`no-quorum-policy=${policy}: a cleanup stops no dependent`, () => {
+    const colocation = `<rsc_colocation id="with" rsc="web" with-rsc="base" score="INFINITY"/>`;
+    const cluster = minority(policy, colocation);
+    cluster.input(4, { type: "request", request: { id: "r", request: "cleanup", resource: "base", who: "test" } });
+    cluster.run(10_000);
+    assert.equal(cluster.answers.get("r")?.outcome, "done");
+    assert.equal(cluster.whenDone({ action: "stop", resource: "web" }), undefined);
   });
 
   test(`no-quorum-policy=${policy}: a node that shuts down stops its services`, () => {

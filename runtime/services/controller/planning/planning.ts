@@ -3,7 +3,6 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
-import { withStandstill } from "../../../model/standstill.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
@@ -213,7 +212,7 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
-    const cib = withStandstill(withKeptServicesProbed(context));
+    const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
     if (this.#background.isAllowed && plansInBackground?.(cib) === true) {

@@ -8,11 +8,13 @@ import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../../kernel/messages.ts";
 import { operationKey as keyOf } from "../../../model/cib/operation-key.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
+import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
-import { type ControllerContext, nodeName, nodeNamed } from "../effects.ts";
+import { type ControllerContext, configurationOf, nodeName, nodeNamed } from "../effects.ts";
 import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
@@ -193,8 +195,7 @@ export class TransitionEngine {
     // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
-    // Without quorum, stops are urgent.
-    if (context.primary && this.#probes?.mayMakeNeedless(action)) return false;
+    if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
     const mayActivate = context.primary || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
@@ -480,4 +481,9 @@ export class TransitionEngine {
       this.#settle(result, pending, failed, context);
     }
   }
+}
+
+/** The other partition may be about to start the services that this one gives up. */
+function areStopsUrgent(context: ControllerContext): boolean {
+  return !context.primary && !keepsServicesWithoutQuorum(propertiesIn(configurationOf(context)));
 }

@@ -41,6 +41,10 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
   // It may be assigned to a node where its start is blocked.
   const to = does(instance, "start", "migrate_to") ? instance.node : undefined;
   const why = because?.state === "implied" ? `, because ${from} is to be fenced` : reasonText(because?.because[0]);
+  // Nothing stops it before the fence has succeeded.
+  if (to === undefined && because?.state === "implied")
+    return [given({ text: `${resource} will be down once ${from} is fenced`, resource, node: from })];
+
   const isFailover = lost.has(from) && to !== undefined && to !== from;
   const text = isFailover
     ? `${resource} fails over from ${from} to ${to}: ${from} stopped responding`

@@ -1,6 +1,6 @@
 // The observe stage: the state of nodes and resources, from the definitions and the status section.
 
-import { hasStandstill } from "../../../model/standstill.ts";
+import { keepsServicesWithoutQuorum, startsNeedQuorum } from "../../../model/standstill.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { chargeHosts } from "./fail-counts.ts";
@@ -62,7 +62,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   const observation: Observation = {
     definitions,
     quorate,
-    standstill: hasStandstill(cib) && ["freeze", "ignore"].includes(properties.noQuorumPolicy),
+    standstill: !quorate && keepsServicesWithoutQuorum(properties) && startsNeedQuorum(cib),
     distrusted: survey.distrusted,
     failures: survey.failures,
     recheckAtEpochSeconds: survey.recheckAtEpochSeconds,

@@ -45,7 +45,7 @@ const ONTO_NODE: readonly Row[] = [
   [4, "itself", options.deleteDefaults],
   [4, "itself", constraints.deleteRelations],
   [6, "all", options.moreInstances],
-  [8, "itself", options.morePromoted, "promoted"],
+  [8, "itself", options.firstPromoted, "promoted"],
   ...PROPERTIES,
   [14, "itself", options.moreCapacity],
 ];

@@ -15,6 +15,7 @@ import {
 } from "../../../../model/cib/resources.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
+import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { Reason, Schedule } from "../../result.ts";
@@ -32,7 +33,7 @@ export const OBSTACLES: ReadonlySet<string> = new Set([
 /** A partition without quorum accepts no changes. */
 export function missingQuorum(cib: Element): Reason | undefined {
   const policy = propertiesOf(cib, lastWritten(cib)).noQuorumPolicy;
-  if (isTrue(cib.attributes["have-quorum"]) || policy === "ignore") return undefined;
+  if (isTrue(cib.attributes["have-quorum"]) || (policy === "ignore" && !startsNeedQuorum(cib))) return undefined;
   const text = "this partition has no quorum, and without it nothing can be changed. Start the nodes that are missing";
   return { code: "no-quorum", text };
 }

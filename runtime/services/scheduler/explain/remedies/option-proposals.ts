@@ -63,20 +63,22 @@ export function allowPromotion(subject: Subject): Proposal[] {
 }
 
 /** Empty unless the layer is a clone. */
-function raiseInClone(cib: Element, layer: Layer, option: string, oldName = option): Proposal[] {
+function raiseInClone(cib: Element, layer: Layer, option: string, oldName = option, limit = Infinity): Proposal[] {
   const name = readOption(layer, oldName) === undefined ? option : oldName;
   const more = Number(readOption(layer, name) ?? 1) + 1;
-  if (Number.isNaN(more) || (layer.owner?.name !== "clone" && layer.owner?.name !== "master")) return [];
+  if (!(more <= limit) || (layer.owner?.name !== "clone" && layer.owner?.name !== "master")) return [];
   const command = ["resource", "update", layer.id, "--meta", `${name}=${more}`];
   return propose(setOption(cib, layer, name, `${more}`), `raise ${name} of ${layer.id} to ${more}`, command);
 }
 
 /** Empty unless the layer is a bundle. */
-function raiseInBundle({ id, owner, path }: Layer, option: string, oldName = option): Proposal[] {
+function raiseInBundle({ id, owner, path }: Layer, option: string, oldName = option, limit = Infinity): Proposal[] {
   const engine = owner?.children.find(({ attributes }) => attributes["replicas"] !== undefined);
   if (engine === undefined) return [];
   const name = engine.attributes[oldName] === undefined ? option : oldName;
   const more = Number(engine.attributes[name] ?? 0) + 1;
+  if (more > limit) return [];
+
   const text = `raise ${name === "replicas" ? "the replicas" : name} of ${id} to ${more}`;
   return propose([{ edit: "set", path: [...path, stepTo(engine)], attributes: { [name]: `${more}` } }], text);
 }
@@ -91,12 +93,12 @@ export function moreInstances(subject: Subject): Proposal[] {
   return proposals.map((proposal) => ({ ...proposal, widens: true }));
 }
 
-/** Not every service tolerates more promoted instances. */
-export function morePromoted(subject: Subject): Proposal[] {
+/** Only a limit of 0 is raised: a second primary corrupts the data of most services. */
+export function firstPromoted(subject: Subject): Proposal[] {
   return layersOf(subject).flatMap((layer) => [
-    ...raiseInBundle(layer, "promoted-max", "masters"),
-    ...raiseInClone(subject.cib, layer, "promoted-max", "master-max"),
-    ...raiseInClone(subject.cib, layer, "promoted-node-max", "master-node-max"),
+    ...raiseInBundle(layer, "promoted-max", "masters", 1),
+    ...raiseInClone(subject.cib, layer, "promoted-max", "master-max", 1),
+    ...raiseInClone(subject.cib, layer, "promoted-node-max", "master-node-max", 1),
   ]);
 }
 

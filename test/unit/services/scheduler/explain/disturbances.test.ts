@@ -59,7 +59,7 @@ test("a failure, a constraint and a lost node are each named as the cause", () =
   const clone = '<clone id="all"><primitive id="cache" class="ocf" provider="systole" type="dummy"/></clone>';
   assert.deepEqual(
     summaries(state(1, LOST, ran("cache", "start", 0)) + state(2, HERE, ran("cache", "start", 0)), "", clone),
-    ["cache:0 is stopped on n1, because n1 is to be fenced"],
+    ["cache:0 will be down once n1 is fenced"],
   );
 });
 

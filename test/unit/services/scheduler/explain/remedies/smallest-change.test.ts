@@ -201,3 +201,21 @@ test("a cleanup after a failed stop is advised only if the node is not being fen
   assert.deepEqual(commandsWith("false", "n2"), ["systole resource cleanup web --node n1"]);
   assert.deepEqual(commandsWith("true", "n1"), []);
 });
+
+test("a second primary is never advised", () => {
+  const adviceWith = (promotedMax: number) => {
+    const cib = cibFromLines(`
+      property stonith-enabled=false
+      nodes n1 n2
+      <clone id="db-clone"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/><nvpair id="m2" name="promoted-max" value="${promotedMax}"/></meta_attributes><primitive id="db" class="ocf" provider="pacemaker" type="Stateful"/></clone>
+      <rsc_location id="home" rsc="db-clone" role="Promoted" node="n1" score="${promotedMax === 0 ? 0 : "INFINITY"}"/>
+      score master-db n1 10
+      score master-db n2 20`);
+    const goal = { resource: "db-clone", node: "n2", goal: "promoted" } as const;
+    const { change } = smallestChange({ cib, ...goal, schedule: planAt(NOW_EPOCH_SECONDS) });
+    return change?.parts.map(({ command }) => command).join() ?? "";
+  };
+
+  assert.match(adviceWith(0), /promoted-max=1/);
+  assert.doesNotMatch(adviceWith(1), /promoted-max/);
+});
