@@ -5,7 +5,7 @@ import { applyEdits } from "../kernel/cib/edits.ts";
 import { changesOnlyDrbdFences } from "../model/records/drbd-fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import type { ClusterEvent } from "../services/messages.ts";
+import type { UntimedEvent } from "../services/node-events.ts";
 import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
@@ -50,7 +50,7 @@ function isDrbdFencing({ cib }: NodeHost, { edits }: ApiParams<"cib-change">["ch
 }
 
 /** The event that records an operator's action. */
-export function operatorEvent(text: string): Omit<ClusterEvent, "epochMs"> {
+export function operatorEvent(text: string): UntimedEvent {
   return { kind: "person", code: "person", text, severity: "info" };
 }
 

@@ -5,6 +5,7 @@
 
 import { assert } from "./assert.ts";
 import { Channel, type ChannelInput } from "./channel/channel.ts";
+import type { EventCode } from "./event-codes.ts";
 import { earliest, type Machine, type Tick } from "./machine.ts";
 import type { MembershipConfig, MembershipInput } from "./membership/contract.ts";
 import type { Acknowledge, Datagram, Fragment, LeaseGrant, LeaseRequest } from "./membership/datagram.ts";
@@ -51,7 +52,7 @@ export type WorkerEffect =
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
   /** Exactly once and in FIFO order, while both nodes share a chain of views. */
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
-  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Liveness)
   /** The main thread hangs, so heartbeats have stopped. */
   | { readonly type: "hung"; readonly silenceMs: number }

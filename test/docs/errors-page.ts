@@ -33,7 +33,7 @@ Exit codes follow \`sysexits.h\`. Where an error code lists two, it depends on t
 
 /** The table's sections, which exist only as comments in its source. */
 function sections(): string[] {
-  const source = readFileSync(join(ROOT, "runtime/os/errors.ts"), "utf8");
+  const source = readFileSync(join(ROOT, "runtime/kernel/error-codes.ts"), "utf8");
   const table = /^export const ERROR_CODES = \{\n(.*?)^\}/ms.exec(source)?.[1] ?? "";
   return table
     .split(/^ {2}\/\/ /m)

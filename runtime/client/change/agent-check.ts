@@ -43,7 +43,7 @@ export async function refuseUnusable(
   // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
   const unknown = isTargeted ? refused.filter(({ code }) => code === "unknown-parameter") : [];
   if (unknown.length > 0) {
-    const names = pairNames(next, new Set(unknown.map(({ id }) => id))).map((name) => ` "${name}"`);
+    const names = namesOf(next, new Set(unknown.flatMap(({ id }) => id ?? []))).map((name) => ` "${name}"`);
     const text = `Unknown parameter${unknown.length === 1 ? "" : "s"}${names.join(",")}. Nothing was changed.`;
     throw invalidData(
       "unknown-parameter",
@@ -94,9 +94,9 @@ async function problemsOf(connection: Connection, configuration: Element): Promi
   }
 }
 
-function pairNames({ name, attributes, children }: Element, ids: ReadonlySet<string | undefined>): string[] {
-  if (name !== "nvpair") return children.flatMap((child) => pairNames(child, ids));
-  return ids.has(attributes["id"]) ? [attributes["name"] ?? ""] : [];
+/** The `name` attributes of the elements with these ids. */
+function namesOf({ attributes: { id = "", name }, children }: Element, ids: ReadonlySet<string>): string[] {
+  return ids.has(id) && name !== undefined ? [name] : children.flatMap((child) => namesOf(child, ids));
 }
 
 function resourceIds(element: Element): string[] {

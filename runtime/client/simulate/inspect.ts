@@ -45,11 +45,16 @@ function faultsOf(cib: Element): Fault[] {
   return faults.filter(({ code }) => !FAULTS_OF_UPGRADES.has(code) || written.has(code));
 }
 
+/** A problem that the scheduler or the validation has found. */
+export interface SimulationProblem extends Omit<Problem, "code"> {
+  readonly code: string;
+}
+
 /**
  * Returns the faults that still allow a plan. `called` names the source in messages.
  * @throws with all faults if the CIB cannot be planned.
  */
-export function inspectCib(cib: Element, called: string): Problem[] {
+export function inspectCib(cib: Element, called: string): SimulationProblem[] {
   const faults = faultsOf(cib);
   const fatal = faults.filter((fault) => !tolerated(cib, fault));
   const [first] = fatal;
@@ -72,6 +77,6 @@ function consequence({ severity, code }: Fault): string {
   return counts ? " The plan is made all the same." : " The plan is made without it.";
 }
 
-export function problemLines(problems: readonly Problem[]): string[] {
+export function problemLines(problems: readonly SimulationProblem[]): string[] {
   return problems.map(({ severity, text }) => `${severity}: ${text}`);
 }

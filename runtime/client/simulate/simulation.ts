@@ -17,8 +17,7 @@ import { parseBoolean } from "../../model/values/text.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import type { Problem } from "../../services/scheduler/result.ts";
-import { inspectCib } from "./inspect.ts";
+import { inspectCib, type SimulationProblem } from "./inspect.ts";
 
 /** Named after the options of crm_simulate. */
 export interface SimulationOptions {
@@ -59,7 +58,7 @@ export interface SimulatedDocument {
 
 export interface SimulationOutcome {
   readonly result: Simulation;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly SimulationProblem[];
   /** About options that had no effect. */
   readonly warnings: readonly string[];
   /** To be written by the caller. */

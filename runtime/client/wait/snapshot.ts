@@ -13,9 +13,7 @@ import {
 } from "../../model/cib/resources.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import { cycleWarnings } from "../../model/order-cycles.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { runToCompletion } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { byPrimitive, type PrimitivePlan } from "../../services/scheduler/explain/remedies/goal.ts";
@@ -99,11 +97,7 @@ export class Snapshot {
   /** Describes the cycle of orderings that keeps required actions out of the plan, if there is one. */
   blockingCycle(): string | undefined {
     this.#plan ??= this.#schedule(false);
-    const cut = this.#plan.problems.find(({ code }) => code === "order-circle" || code === "waits-for-nothing");
-    if (cut === undefined) return undefined;
-    // The scheduler names a cycle only if no action waits for a missing one.
-    if (cut.code === "order-circle") return cut.text;
-    return runToCompletion(cycleWarnings(childNamed(this.cib, "configuration") ?? this.cib))[0];
+    return this.#plan.problems.find(({ code }) => code === "order-circle")?.text;
   }
 
   /** Why the scheduler places its instances as it does. Costs a second plan. */

@@ -3,6 +3,7 @@
 // The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so a refusal from a later non-primary view
 // is ignored.
 
+import type { ErrorCode } from "../error-codes.ts";
 import { MESSAGE_LIMITS } from "../limits.ts";
 import type { ChangeOutcome, ChangeRequest, KernelEffect } from "../messages.ts";
 import { sanitizeMessage, validateValue } from "./content.ts";
@@ -121,6 +122,6 @@ export class PendingChanges {
   }
 }
 
-function refuse(requestId: string, code: string, reason: string): KernelEffect {
+function refuse(requestId: string, code: ErrorCode, reason: string): KernelEffect {
   return { type: "answer", requestId, outcome: { outcome: "refused", code, reason } };
 }

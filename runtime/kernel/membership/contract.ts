@@ -1,5 +1,6 @@
 // Configuration, inputs and effects of the membership state machine.
 
+import type { EventCode } from "../event-codes.ts";
 import type { BugInjection } from "../injected-bug.ts";
 import type { Tick } from "../machine.ts";
 import type { Datagram } from "./datagram.ts";
@@ -44,7 +45,7 @@ export type MembershipInput =
 export type MembershipEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
-  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Liveness)
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" };

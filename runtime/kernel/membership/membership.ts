@@ -8,6 +8,7 @@
 // only sends heartbeats until it sees the others' views. If they moved on, it installs a singleton view and rejoins. Peers' silence counts from the resume,
 // because their datagrams wait unread.
 
+import type { EventCode } from "../event-codes.ts";
 import { earliest, type Machine } from "../machine.ts";
 import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
@@ -440,7 +441,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out.push({ type: "view", view, lastHeardMs });
   }
 
-  #note(code: string, text: string, node?: NodeId): void {
+  #note(code: EventCode, text: string, node?: NodeId): void {
     this.#out.push({ type: "note", code, text, ...given({ node }) });
   }
 

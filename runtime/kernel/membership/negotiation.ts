@@ -1,5 +1,6 @@
 // View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
 
+import type { EventCode } from "../event-codes.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
 import { isAcceptable } from "./acceptance.ts";
@@ -27,7 +28,7 @@ const MAX_RETRY_MS = 100;
 export interface NegotiationPort {
   readonly send: (to: NodeId, datagram: Datagram) => void;
   readonly install: (view: View, nowMs: number) => void;
-  readonly note: (code: string, text: string, node?: NodeId) => void;
+  readonly note: (code: EventCode, text: string, node?: NodeId) => void;
 }
 
 export interface NegotiationConfig extends BugInjection {

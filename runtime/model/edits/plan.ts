@@ -1,6 +1,7 @@
 // Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason and a remedy.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { ErrorCode } from "../../kernel/error-codes.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
@@ -19,8 +20,8 @@ export interface EditPlan {
 
 export interface Refused {
   readonly refused: string;
-  /** Error code; defaults to "not-found". */
-  readonly code?: string;
+  /** Defaults to "not-found". */
+  readonly code?: ErrorCode;
 }
 
 export type EditResult = EditPlan | Refused;

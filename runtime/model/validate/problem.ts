@@ -1,7 +1,32 @@
 // Validation problems, and their bounded collector.
 
+import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { given } from "../../kernel/objects.ts";
+
+/** Codes of problems besides the error codes. Add new ones here, and remove none that was released. */
+export const WARNING_CODES = [
+  "clone-member",
+  "comma-between-nodes",
+  "duplicate-level",
+  "duplicate-option",
+  "missing-section",
+  "never-holds",
+  "no-fence-device",
+  "order-cycle",
+  "program-missing",
+  "remote-in-group",
+  "self-reference",
+  "shared-plug",
+  "too-many-problems",
+  "unknown-option",
+  "unknown-setting",
+  "unknown-tagged",
+  "unused-capacity",
+  "watchdog-unusable",
+] as const;
+
+export type ProblemCode = ErrorCode | (typeof WARNING_CODES)[number];
 
 /** An `error` rejects the whole document; a `warning` is only reported. */
 export interface Problem {
@@ -47,7 +72,7 @@ export class Problems {
     this.wantsWarnings = wanted === "all";
   }
 
-  add(severity: Problem["severity"], code: string, place: Place, text: string): void {
+  add(severity: Problem["severity"], code: ProblemCode, place: Place, text: string): void {
     if (severity === "warning" && !this.wantsWarnings) return;
     const found = this.#found[severity];
     if (found.length >= (severity === "error" ? MAX_PROBLEMS : MAX_WARNINGS)) {

@@ -1,5 +1,6 @@
 // Semantic checks that the grammar cannot express: attribute combinations, required parts, duplicates.
 
+import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
@@ -178,7 +179,7 @@ function checkRule(found: Found, problems: Problems): void {
 
 function checkExpression(found: Found, problems: Problems): void {
   const { operation, value, start, end } = found.element.attributes;
-  const missing = (what: string, code = "missing-attribute"): void =>
+  const missing = (what: string, code: ErrorCode = "missing-attribute"): void =>
     problems.add("error", code, found.place, `The operation "${operation}" needs ${what}. Give it.`);
   if (found.place.name === "expression") {
     if (operation !== "defined" && operation !== "not_defined" && value === undefined)

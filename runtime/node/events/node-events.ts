@@ -1,5 +1,6 @@
 // Redacts a node's events, and sends them to its log, its history and its subscribers.
 
+import type { EventCode } from "../../kernel/event-codes.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -28,7 +29,7 @@ export class NodeEvents {
   }
 
   /** Records an observation of the network thread or the host. */
-  note(code: string, text: string, node?: NodeId): void {
+  note(code: EventCode, text: string, node?: NodeId): void {
     const name = node === undefined ? {} : { node: this.nameOf(node) };
     const severity = ORDINARY_NOTES.has(code) ? "info" : "warning";
     this.add({ epochMs: epochMs(), kind: "note", code, text, severity, ...name });

@@ -2,6 +2,7 @@
 // A failing device is a problem in this node's status, and an event when it fails and when it recovers.
 
 import type { Timers } from "../../kernel/driver.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -127,7 +128,7 @@ export class PowerMonitor {
     return problem ?? "it does not know the power state.";
   }
 
-  #emit(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
+  #emit(code: EventCode, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
     this.#options.emit({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
   }
 }

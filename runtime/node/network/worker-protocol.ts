@@ -2,6 +2,7 @@
 // The network thread keeps running while the main thread is busy, so only `confirm` and `report` wait for a reply.
 
 import type { TransportPeer } from "../../../sdk/mod.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
 import type { WorkerConfig } from "../../kernel/membership-worker.ts";
 import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/types.ts";
@@ -88,7 +89,7 @@ export type FromNetwork =
   | { readonly type: "failed"; readonly code: string; readonly message: string }
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
-  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" }

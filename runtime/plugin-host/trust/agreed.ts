@@ -6,6 +6,7 @@
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import { given } from "../../kernel/objects.ts";
 import { isPluginKind, PLUGIN_KINDS, referenceOf } from "../../model/plugin-kinds.ts";
 import {
@@ -453,7 +454,7 @@ export class AgreedPlugins implements PluginTrust {
     }
   }
 
-  #emit(severity: PluginEvent["severity"], code: string, text: string): void {
+  #emit(severity: PluginEvent["severity"], code: EventCode, text: string): void {
     this.#options.onEvent({ kind: "plugin", code, text, severity });
   }
 }

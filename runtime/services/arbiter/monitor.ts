@@ -6,6 +6,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import type { Machine, Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome, ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
@@ -329,7 +330,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#soon(RETRY_MS, nowMs);
   }
 
-  #emit(code: string, text: string, severity: UntimedEvent["severity"]): void {
+  #emit(code: EventCode, text: string, severity: UntimedEvent["severity"]): void {
     this.#effects.push({ type: "event", event: event(code, text, severity) });
   }
 }
@@ -337,7 +338,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 /** The `claim` of a register that has not granted its vote yet. */
 const SET_UP = "set-up";
 
-function event(code: string, text: string, severity: UntimedEvent["severity"]): UntimedEvent {
+function event(code: EventCode, text: string, severity: UntimedEvent["severity"]): UntimedEvent {
   return { kind: "standing", code, text, severity };
 }
 

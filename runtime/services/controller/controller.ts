@@ -15,7 +15,7 @@ import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
-import type { Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { ClusterEvent, Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
 import {
@@ -221,11 +221,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: quorumState.primary,
       emit: (effect) => this.#effects.push(effect),
-      report: (event) =>
-        this.#effects.push({
-          type: "event",
-          event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event },
-        }),
+      report: (event) => this.#report(event),
+      reportOperation: (event) => this.#report({ kind: "operation", ...event }),
       incarnationOf: (id) => this.#incarnationOf(id),
       featureLevelOf: (id) => quorumState.view.members.find((member) => member.id === id)?.featureLevel ?? 0,
       replan: (reason) => this.#planning.atOnce(reason),
@@ -242,6 +239,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       });
     else if (report.viewNumber === this.#quorumState?.view.id.number)
       this.#engine.syncOperations(report.node, report.operations, context);
+  }
+
+  #report(event: Omit<ClusterEvent, "epochMs">): void {
+    this.#effects.push({ type: "event", event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event } });
   }
 
   #incarnationOf(id: NodeId): Incarnation | undefined {

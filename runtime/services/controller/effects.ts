@@ -18,6 +18,7 @@ import type {
   RequestOutcome,
   ServiceMessage,
 } from "../messages.ts";
+import type { UntimedEvent } from "../node-events.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
@@ -71,7 +72,9 @@ export interface ControllerContext {
   readonly epochMs: number;
   readonly primary: boolean;
   emit(effect: ControllerEffect): void;
-  report(event: Omit<ClusterEvent, "epochMs">): void;
+  report(event: UntimedEvent): void;
+  /** For an event whose code contains the name of an operation, which the configuration chooses. */
+  reportOperation(event: Omit<ClusterEvent, "epochMs" | "kind">): void;
   /** Undefined unless the node is a member that may run resources. */
   incarnationOf(id: NodeId): Incarnation | undefined;
   /** 0 unless the node is a member. */

@@ -2,6 +2,7 @@
 // Every step follows from committed state, so an interrupted change resumes by itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import type { BugInjection } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
@@ -10,6 +11,7 @@ import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
+import type { UntimedEvent } from "../node-events.ts";
 import {
   type Announcement,
   type NodeFiles,
@@ -56,7 +58,7 @@ export type RosterEffect =
       readonly requestId: string;
       readonly outcome: RequestOutcome;
     }
-  | { readonly type: "event"; readonly event: Omit<ClusterEvent, "epochMs"> }
+  | { readonly type: "event"; readonly event: UntimedEvent }
   /** This node was removed from the cluster, and exits. */
   | { readonly type: "self-terminate"; readonly code: string; readonly text: string };
 
@@ -368,7 +370,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#effects.push({ type: "request-answer", to: from, requestId: request.id, outcome });
   }
 
-  #event(code: string, severity: ClusterEvent["severity"], text: string): void {
+  #event(code: EventCode, severity: ClusterEvent["severity"], text: string): void {
     this.#effects.push({ type: "event", event: { kind: "view", code, severity, text } });
   }
 

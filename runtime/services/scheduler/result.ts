@@ -1,5 +1,6 @@
 // The scheduler's input and output types: options, the plan, and its optional explanation.
 
+import type { EventCode } from "../../kernel/event-codes.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
@@ -57,7 +58,7 @@ export interface PlannedAction {
 
 export interface Problem {
   readonly severity: "error" | "warning";
-  readonly code: string;
+  readonly code: EventCode;
   /** Id of the element concerned, where it has one. */
   readonly element?: string;
   /** Cause, effect and next step in a sentence or two. */

@@ -249,8 +249,7 @@ export class TransitionEngine {
     context.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
     const text = formatAction(action);
     const about = { node: node.name, resource: operation.resource.id };
-    if (text !== undefined)
-      context.report({ kind: "operation", code: action.operation, text, severity: "info", ...about });
+    if (text !== undefined) context.reportOperation({ code: action.operation, text, severity: "info", ...about });
   }
 
   /** Cached, because a blocked action is retried after every step. */

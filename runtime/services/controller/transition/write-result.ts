@@ -38,7 +38,7 @@ export function writeResult(
   const code = isBad ? `${action}-failed` : `${action}-done`;
   const severity = isBad && !isProbed ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
-  if (text !== undefined) context.report({ kind: "operation", code, text, severity, ...about });
+  if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
   context.onResult(result, severity === "warning", before);
   return failed;
 }

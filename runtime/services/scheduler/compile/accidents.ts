@@ -1,6 +1,7 @@
 // Settings that have no effect in Pacemaker, or only half of it. Honouring them would disturb clusters that have been
 // running with them, so they work the same here, with a warning.
 
+import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Group } from "../define/definitions.ts";
@@ -60,7 +61,7 @@ function isExclusiveForPart({ discovery, subject }: Location): boolean {
 
 /** One warning for each constraint. A text completes 'Constraint "ID" '. */
 function warnings<Relation extends { readonly origin: Origin }>(
-  code: string,
+  code: EventCode,
   relations: readonly Relation[],
   textOf: (relation: Relation) => string,
 ): Problem[] {

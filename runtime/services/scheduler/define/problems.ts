@@ -1,17 +1,18 @@
 // Faults in the configuration of resources.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import type { Problem } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
 
-export function errorIn(element: string, code: string, text: string): Problem {
+export function errorIn(element: string, code: EventCode, text: string): Problem {
   return { severity: "error", code, element, text };
 }
 
-export function warningIn(element: string, code: string, text: string): Problem {
+export function warningIn(element: string, code: EventCode, text: string): Problem {
   return { severity: "warning", code, element, text };
 }
 
