@@ -74,6 +74,8 @@ export interface TransitionGraph {
   /** Other attributes of <transition_graph>, such as failed-stop-offset. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly synapses: readonly Synapse[];
+  /** For each live migration that `synapses` would break off, the actions that complete it instead, in order. */
+  readonly completions?: readonly (readonly GraphAction[])[];
   /** When to plan again without any event, for a rule or a failure-timeout. */
   readonly recheckAtEpochSeconds?: number;
 }

@@ -12,6 +12,7 @@ import { assignmentOf, type Decisions } from "./explain/decisions.ts";
 import { explainCluster } from "./explain/explanation.ts";
 import { taskReason } from "./explain/reasons/tasks.ts";
 import { reportViolations } from "./explain/violations.ts";
+import { completionsOf } from "./graph/completions.ts";
 import { graphOf } from "./graph/graph.ts";
 import { order } from "./order/order.ts";
 import type { Task } from "./order/plan.ts";
@@ -41,13 +42,14 @@ export function scheduleCluster(cluster: Cluster): Schedule {
     return reason && { code: reason.code, text: reason.text, ...given({ resource: reason.resource }) };
   };
   const verdict = verify(cluster, graphOf(cluster, placement, steps, plan, causeOf));
+  const completions = completionsOf(cluster, placement, steps, plan.tasks.length + 1);
 
   const omissions = [reportCycles(cluster, plan.cyclic), reportViolations(verdict, plan.tasks)];
   const dropped = new Map(omissions.flatMap((omission) => [...omission.dropped]));
   const explanation = options.explain === true ? explainCluster({ ...decisions, plan, dropped }) : undefined;
 
   return {
-    graph: verdict.graph,
+    graph: completions.length === 0 ? verdict.graph : { ...verdict.graph, completions },
     placements: placementsOf(decisions, explanation),
     summary: summaryOf(cluster, placement, steps, dropped),
     assignment: [

@@ -18,6 +18,7 @@ import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
+import { withMigrationsCompleted } from "./migrations.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
@@ -226,7 +227,8 @@ export class Planning {
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#throttle.made(sinceMs, this.#tookMs);
-    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, context), context), cib);
+    const planned = withMigrationsCompleted(plan.graph, cib);
+    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(planned, context), context), cib);
     this.#deps.fences.timeoutMs = graph.stonithTimeoutMs;
     context.writer.write(stayEdits(graph, cib, context.config.nodes));
     // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.

@@ -1,0 +1,54 @@
+// The rest of each live migration that the plan would break off with a stop on its target. The controller runs it first, and then plans again.
+
+import type { GraphAction } from "../../transition.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import type { Instance, Migration, Node } from "../observe/state.ts";
+import type { Placement } from "../place/placement.ts";
+import type { RoleStep, Steps } from "../steps/step.ts";
+import { InstanceActions } from "./instance-actions.ts";
+
+/** The actions of each migration, in order. Their ids begin at `firstId`. */
+export function completionsOf(cluster: Cluster, placement: Placement, steps: Steps, firstId: number): GraphAction[][] {
+  const actions = new InstanceActions(cluster, placement, steps);
+  let id = firstId;
+
+  return cluster.instances.flatMap((instance) => {
+    const [migration, another] = instance.migrations;
+    if (migration === undefined || another !== undefined || !canComplete(cluster, instance, migration)) return [];
+
+    // What is to stay stopped gains nothing by arriving.
+    const path = steps.paths[instance.index];
+    const isBrokenOff = path?.steps.some(({ operation, node }) => operation === "stop" && node === migration.target);
+    if (isBrokenOff !== true || path?.node === undefined) return [];
+
+    return [remainingSteps(instance, migration).map((step) => actions.of(step, id++, []))];
+  });
+}
+
+function canComplete(
+  { quorate, distrusted }: Cluster,
+  instance: Instance,
+  { kind, source, target }: Migration,
+): boolean {
+  const isSound = (node: Node) => node.presence === "online" && !node.maintenance && !distrusted.has(node);
+  const isHealthy = instance.active.every(
+    ({ node, failed }) => failed === undefined && [source, target].includes(node),
+  );
+  const mayMigrate = quorate && instance.primitive.settings.allowMigrate && instance.frozen === undefined;
+  return (
+    (kind === "half-done" || kind === "source-not-stopped") &&
+    mayMigrate &&
+    isHealthy &&
+    isSound(source) &&
+    isSound(target)
+  );
+}
+
+function remainingSteps(instance: Instance, migration: Migration): RoleStep[] {
+  const why = { kind: "unfinished-migration", instance, migration } as const;
+  const step = { kind: "role", instance, why, migration } as const;
+  const stop: RoleStep = { operation: "stop", node: migration.source, ...step };
+  return migration.kind === "half-done"
+    ? [{ operation: "migrate_from", node: migration.target, ...step }, stop]
+    : [stop];
+}
