@@ -16,6 +16,7 @@ import { emptyCib } from "./kernel/cib/version.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
+import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
@@ -52,7 +53,7 @@ import { realTimers } from "./os/timers.ts";
 import { buildVersion, releaseVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
-import { createPluginHost } from "./plugin-host/mod.ts";
+import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 
@@ -115,6 +116,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       runId: randomUUID(),
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
+      recorded: recordedResources(config.stateDirectory),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
@@ -130,6 +132,7 @@ function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
     instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
     attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
     record: (resource) => sharedRecord(machine.cib, resource),
+    operationParameters: (resource) => operationParameterNames(machine.cib, resource),
   };
 }
 

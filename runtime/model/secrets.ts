@@ -11,8 +11,9 @@ import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
-/** A reference to a secret that is stored on each node. */
 const REFERENCE = /^secret:(?:file:|env:|\/)/;
+/** The value that Pacemaker's `cibsecret` leaves in the CIB. */
+export const PACEMAKER_SECRET = "lrm://";
 
 /** Shorter values, and these keywords, also occur in harmless text: `passive=true`. */
 const SHORTEST_SECRET = 4;
@@ -21,6 +22,11 @@ const TRUTH = /^(?:true|false|none)$/i;
 const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-([^#]+)/;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
+
+/** True for a reference to a secret that is stored on each node. */
+export function isSecretReference(value: string): boolean {
+  return value === PACEMAKER_SECRET || REFERENCE.test(value);
+}
 
 export function isSecretName(name: string): boolean {
   return NAME.test(name);
@@ -37,7 +43,7 @@ export function isDistinctive(secret: string): boolean {
 }
 
 function isSecret(name: string, value: string, names: ReadonlySet<string>): boolean {
-  return value !== "" && !REFERENCE.test(value) && (names.has(name) || isSecretName(name));
+  return value !== "" && !isSecretReference(value) && (names.has(name) || isSecretName(name));
 }
 
 /** The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare secret. */

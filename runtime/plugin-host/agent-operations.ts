@@ -1,6 +1,7 @@
 // Resource operations without an executor. Bundled into exported OCF agents, but not into fence agents.
 
-export { AgentCalls, type AgentSource } from "./calls/agents.ts";
+export { AgentCalls } from "./calls/agents.ts";
+export type { AgentSource } from "./calls/plugin-agents.ts";
 export { openDaemons } from "./capabilities/daemons.ts";
 export { openStateStore } from "./capabilities/state.ts";
 export { runOperation } from "./standalone-operation.ts";

@@ -18,8 +18,6 @@ import { planDeviceCall } from "./calls/devices.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
-import { repeatedAfterSpawnerLoss } from "./calls/spawner-loss.ts";
-import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
@@ -155,21 +153,17 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
   return new AlertCalls(plugins, deps, { directories, version, environment, nobody: sandbox.uid ?? NOBODY });
 }
 
-/** Routes agent calls to plugins or built-in classes, which share the start records. `onPlugin` receives the calls of plugins. */
+/** `onCall` receives each call first. */
 function agentPlanner(
   plugins: Pick<PluginPool, "load">,
   classes: Readonly<Record<string, AgentClass>>,
   deps: InstanceDeps,
-  onPlugin: (call: AgentCall) => void,
+  onCall: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
-  const started = new StartedResources(deps.states);
-  const agents = new AgentCalls(plugins, deps, started);
-  const scripts = new ScriptAgents(classes, deps, started);
-  return (requested) => {
-    const call = withStartParameters(requested, started);
-    if (scripts.serves(call)) return repeatedAfterSpawnerLoss(call, scripts.plan(call));
-    onPlugin(call);
-    return repeatedAfterSpawnerLoss(call, agents.plan(call));
+  const agents = new AgentCalls(plugins, deps, new ScriptAgents(classes, deps));
+  return (call) => {
+    onCall(call);
+    return agents.plan(call);
   };
 }
 

@@ -7,7 +7,6 @@ import type { AgentCall, AgentOutcome } from "../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
-import { StartedResources } from "./calls/started.ts";
 import type { CapabilityCall } from "./capabilities/call-trace.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
@@ -59,18 +58,16 @@ export async function openStandaloneAgent(
     daemons.close();
     throw error;
   });
-  const started = new StartedResources(deps.states);
   const agents = new AgentCalls(
     { load: async () => running },
     { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport },
-    started,
   );
   const calls = createCalls((_, text) =>
     options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
   );
   return {
     manifest: running.manifest,
-    mayRun: (resource) => started.of(resource).mayRun,
+    mayRun: (resource) => agents.mayRun(resource),
     async call(call) {
       // The outcome is printed, and the earlier parameters may contain secrets.
       const { outdated: _outdated, ...outcome } = await calls.make("resource-agent", call, agents.plan(call));

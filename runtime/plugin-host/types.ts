@@ -70,6 +70,8 @@ export interface ClusterView {
   attribute(node: string, name: string): string | undefined;
   /** The committed record of the resource (`ctx.record`). Absent where records cannot be kept. */
   record?(resource: string): string | undefined;
+  /** The names of the parameters that the configuration sets for single operations of the resource. */
+  operationParameters?(resource: string): ReadonlySet<string>;
 }
 
 export interface PluginHostOptions {

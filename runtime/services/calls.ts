@@ -33,6 +33,8 @@ export type AgentVerb =
   | "reload"
   | "migrateTo"
   | "migrateFrom"
+  /** Forgets the start record, and runs no agent. */
+  | "release"
   | RequestVerb;
 
 /**
@@ -56,6 +58,8 @@ export interface AgentCall {
   readonly timeoutMs: number;
   /** 0 except for a recurring monitor. */
   readonly intervalMs: number;
+  /** A monitor that precedes a start or reads it back. */
+  readonly isPartOfStart?: true;
 }
 
 /** The OCF exit codes 1 to 6, in this order. */
@@ -94,7 +98,12 @@ export interface Outdated {
   readonly state?: "running" | "promoted";
 }
 
-export type AgentOutcome = AgentResponse & { readonly notes?: ParameterNotes; readonly outdated?: Outdated };
+export type AgentOutcome = AgentResponse & {
+  readonly notes?: ParameterNotes;
+  readonly outdated?: Outdated;
+  /** The agent that started the resource, if it has served the call instead of the configured one. */
+  readonly servedBy?: ResourceIdentity;
+};
 
 type AgentResponse =
   /** A script's exit code, recorded in the history as it is. */

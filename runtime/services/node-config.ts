@@ -5,6 +5,7 @@ import type { BugInjection } from "../kernel/injected-bug.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
+import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 
 export interface NodeMachineConfig extends BugInjection {
@@ -27,6 +28,8 @@ export interface NodeMachineConfig extends BugInjection {
   readonly runId: string;
   /** MACHINE.BOOT, if known. Another boot of the same machine proves that nothing of an earlier incarnation still runs. */
   readonly boot?: string | undefined;
+  /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
+  readonly recorded?: readonly ResourceIdentity[];
   /** This node's release, for the status. */
   readonly version?: string | undefined;
   /** The wall clock at the start; updated by the input `wall-clock`. */

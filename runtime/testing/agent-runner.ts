@@ -221,6 +221,8 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: AgentContext): P
       if (action === undefined) throw new AgentError("unimplemented", `Agent ${spec.name} has no action "${name}".`);
       return await action.run(ctx);
     }
+    case "release":
+      return undefined;
     default:
       return await spec[call.verb](ctx);
   }

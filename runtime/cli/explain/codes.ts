@@ -72,6 +72,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   notify: "instances are notified",
   "only-node": "no other node may run it",
   "operation-removed": "the operation is no longer configured",
+  "orphan-active": "it may replace a deleted resource that has failed to stop",
   "order-circle": "order constraints form a cycle",
   "other-node": "another node was taken first",
   "parameters-changed": "its parameters have changed",
@@ -125,5 +126,6 @@ export const WAIT_CODES: Readonly<Record<string, string>> = {
   needed: "the plan needs that order",
   order: "an order says so",
   probe: "the resource is probed first",
+  replacement: "the other one is deleted, and this one may replace it",
   unfencing: "the node gets access to shared storage first",
 };

@@ -1,13 +1,22 @@
 // Parameters that the configuration sets for single operations of a resource.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { configurationAt } from "./configuration.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
 import { baseId, isResource, primitivesIn, primitivesOf, readResource } from "./resources.ts";
+
+const knownNames = cachedPerConfiguration(() => new Map<string, ReadonlySet<string>>());
 
 /** The parameter names that any <op> of a resource sets, ignoring rules. */
 export function operationParameterNames(cib: Element, resource: string): ReadonlySet<string> {
   const configuration = configurationAt(cib, lastWritten(cib));
+  const known = knownNames(configuration);
+  const names = known.get(resource) ?? namesIn(configuration, resource);
+  known.set(resource, names);
+  return names;
+}
+
+function namesIn(configuration: Configuration, resource: string): ReadonlySet<string> {
   const resolved = (part: Element): Element => configuration.input.resolve(part) ?? part;
   const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
   const primitive = tops

@@ -18,7 +18,7 @@ import { ownedState, type StateStore } from "../capabilities/state.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
-import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
@@ -129,21 +129,34 @@ function throttleDenials(notify: (text: string, code: PluginError["code"]) => vo
   };
 }
 
-/** `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`. */
+/** `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`, and AgentError for a missing secret. */
 export function createInstance(
   plugin: Manifest,
   resource: string,
   parameters: Readonly<Record<string, unknown>>,
   deps: InstanceDeps,
   more: Readonly<Record<string, unknown>> = {},
-  read: typeof readParameters = readParameters,
+): Instance {
+  const resolved = resolveSecrets(parameters, describeInstance(plugin, resource), resource);
+  return bindInstance(plugin, resource, resolved, deps, more, readParameters);
+}
+
+function describeInstance({ kind, name }: Manifest, resource: string): string {
+  return `${resource} (${referenceOf(kind, name)})`;
+}
+
+/** Like `createInstance`, for parameters whose secrets are resolved already. */
+export function bindInstance(
+  plugin: Manifest,
+  resource: string,
+  resolved: ResolvedParameters<unknown>,
+  deps: InstanceDeps,
+  more: Readonly<Record<string, unknown>>,
+  read: typeof readParameters,
 ): Instance {
   const { name, permissions } = plugin;
   const path = pluginPath(plugin.kind, name);
-  const who = `${resource} (${referenceOf(plugin.kind, name)})`;
-  // The lenient reader also tolerates missing secrets.
-  const resolved = resolveSecrets(parameters, read === readParameters ? who : undefined);
-  const { values, secrets: marked } = read(plugin.parameters, resolved.given, who);
+  const { values, secrets: marked } = read(plugin.parameters, resolved.given, describeInstance(plugin, resource));
   const secrets = [...marked, ...resolved.secrets];
   const clean = (text: string): string => redact(text, secrets);
   const onDenied = throttleDenials((text, code) =>

@@ -1,15 +1,20 @@
-// Resolves the parameter values `secret:file:PATH` and `secret:env:NAME` on this node. They are read for each call, so rotation needs no restart.
+// Resolves the parameter values `secret:file:PATH`, `secret:env:NAME` and Pacemaker's `lrm://` on this node. They are read for each call, so rotation needs no
+// restart.
 
-import { readFileSync, statSync } from "node:fs";
-import { isAbsolute } from "node:path";
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { embeddedPasswords } from "../../model/embedded-passwords.ts";
-import { isDistinctive } from "../../model/secrets.ts";
+import { isDistinctive, PACEMAKER_SECRET } from "../../model/secrets.ts";
 import { systemCode } from "../../os/errors.ts";
 
 /** Also accepts a path without `file:`, a likely typo. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const MAX_SECRET_BYTES = 65_536;
+/** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
+const PACEMAKER_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
 
 export interface ResolvedParameters<Value> {
   readonly given: Readonly<Record<string, Value | string>>;
@@ -17,32 +22,120 @@ export interface ResolvedParameters<Value> {
   readonly secrets: readonly string[];
 }
 
-/** `who` begins the error message. Without it, unresolvable parameters are omitted. Throws AgentError `not-installed`: another node may have the secret. */
-export function resolveSecrets<Value>(given: Readonly<Record<string, Value>>, who?: string): ResolvedParameters<Value> {
+/**
+ * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or device, if `who` is not. Throws
+ * AgentError `not-installed`: another node may have the secret.
+ */
+export function resolveSecrets<Value>(
+  given: Readonly<Record<string, Value>>,
+  who?: string,
+  owner = who ?? "",
+): ResolvedParameters<Value> {
+  return resolveWith(given, (name, value) => {
+    const found = lookUp(value, name, owner, PACEMAKER_DIRECTORY);
+    if (found !== undefined && "problem" in found && who !== undefined)
+      throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
+    return found;
+  });
+}
+
+/** Resolves the secrets of running resources. It keeps their last values, in memory only, so that a service can still be stopped when one is gone. */
+export class ResourceSecrets {
+  readonly #pacemakerDirectory: string;
+  /** By resource, then by parameter and reference: the last value, and the one before it, which the service may still print. */
+  readonly #values = new Map<string, Map<string, readonly string[]>>();
+
+  constructor(pacemakerDirectory = PACEMAKER_DIRECTORY) {
+    this.#pacemakerDirectory = pacemakerDirectory;
+  }
+
+  /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted. */
+  resolve(
+    resource: string,
+    given: Readonly<Record<string, string>>,
+  ): ResolvedParameters<string> & { readonly missing?: string } {
+    const problems: string[] = [];
+    const former: string[] = [];
+
+    const resolved = resolveWith(given, (name, value) => {
+      const found = lookUp(value, name, resource, this.#pacemakerDirectory);
+      if (found === undefined) return undefined;
+      if ("problem" in found) problems.push(formatMissing(name, found.problem));
+
+      const [secret, before] = this.#remember(
+        resource,
+        `${name}=${value}`,
+        "secret" in found ? found.secret : undefined,
+      );
+      if (before) former.push(before);
+      return secret === undefined ? found : { secret };
+    });
+
+    const all = { given: resolved.given, secrets: [...resolved.secrets, ...former] };
+    const [missing] = problems;
+    return missing === undefined ? all : { ...all, missing };
+  }
+
+  forget(resource: string): void {
+    this.#values.delete(resource);
+  }
+
+  #remember(resource: string, key: string, secret: string | undefined): readonly string[] {
+    const ofResource = this.#values.get(resource) ?? new Map<string, readonly string[]>();
+    const known = ofResource.get(key) ?? [];
+    if (secret === undefined || secret === known[0]) return known;
+
+    const values = [secret, ...known.slice(0, 1)];
+    this.#values.set(resource, ofResource.set(key, values));
+    return values;
+  }
+}
+
+type Found = { readonly secret: string } | { readonly problem: string };
+
+/** `find` returns undefined for a value that is no reference. */
+function resolveWith<Value>(
+  given: Readonly<Record<string, Value>>,
+  find: (name: string, value: string) => Found | undefined,
+): ResolvedParameters<Value> {
   const values: [string, Value | string][] = [];
   const secrets: string[] = [];
   for (const [name, value] of Object.entries(given)) {
-    const [all, kind, where = ""] = typeof value === "string" ? (REFERENCE.exec(value) ?? []) : [];
-    if (all === undefined) {
-      values.push([name, value]);
-      continue;
-    }
-    const found = kind === "env" ? fromEnvironment(where) : fromFile(where);
-    if ("secret" in found) {
+    const found = typeof value === "string" ? find(name, value) : undefined;
+    if (found === undefined) values.push([name, value]);
+    else if ("secret" in found) {
       values.push([name, found.secret]);
       if (found.secret !== "") secrets.push(found.secret);
-    } else if (who !== undefined) {
-      throw new AgentError(
-        "not-installed",
-        `${who}: the secret of parameter ${name} cannot be used here: ${found.problem}`,
-      );
     }
   }
+
   const marked = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
   return { given: Object.fromEntries(values), secrets: [...secrets, ...marked.filter(isDistinctive)] };
 }
 
-type Found = { readonly secret: string } | { readonly problem: string };
+function formatMissing(name: string, problem: string): string {
+  return `the secret of parameter ${name} cannot be used here: ${problem}`;
+}
+
+function lookUp(value: string, name: string, owner: string, pacemakerDirectory: string): Found | undefined {
+  if (value === PACEMAKER_SECRET) return fromPacemaker(join(pacemakerDirectory, baseId(owner), name));
+
+  const [all, kind, where = ""] = REFERENCE.exec(value) ?? [];
+  if (all === undefined) return undefined;
+  return kind === "env" ? fromEnvironment(where) : fromFile(where);
+}
+
+function fromPacemaker(path: string): Found {
+  const found = fromFile(path);
+  const signPath = `${path}.sign`;
+  if ("problem" in found || !existsSync(signPath)) return found;
+
+  const sign = fromFile(signPath);
+  if ("problem" in sign) return sign;
+
+  const isIntact = sign.secret.trim() === createHash("md5").update(found.secret).digest("hex");
+  return isIntact ? found : { problem: `${path} does not match the MD5 sum in ${signPath}. Correct one of the two.` };
+}
 
 /** Strips one trailing line break. */
 function fromFile(path: string): Found {

@@ -15,7 +15,7 @@ import { BMC_BUSY, type Bmcs } from "../calls/bmcs.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { PREFIX, planDeviceCall } from "../calls/devices.ts";
 import type { InstanceDeps } from "../calls/instance.ts";
-import { StartedResources } from "../calls/started.ts";
+import { openStartRecords } from "../calls/started.ts";
 import { openLimits } from "../capabilities/limits.ts";
 import { privateRecords } from "../capabilities/record.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
@@ -116,10 +116,10 @@ export class Probes {
   /** An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing monitors them. */
   #started(name: string, configured: readonly Use[]): Use[] {
     const { states } = this.#options.deps;
-    const records = new StartedResources(states);
+    const records = openStartRecords(states);
     const known = new Set([...configured, ...[...this.#monitors.values()].map(({ resource }) => resource)].map(idOf));
     return states.instances().flatMap((id) => {
-      const as = known.has(baseId(id)) ? records.of(id).as : undefined;
+      const as = known.has(baseId(id)) ? records.of(id) : undefined;
       return as?.type === name ? [{ id, parameters: as.parameters }] : [];
     });
   }
@@ -131,12 +131,12 @@ export class Probes {
     const { nodeName, states } = this.#options.deps;
     const here = configuredUses(this.#cib, present.manifest).filter(({ node = nodeName }) => node === nodeName);
     const configured = new Map(here.map(({ id, parameters }) => [id, parameters]));
-    const records = new StartedResources(states);
+    const records = openStartRecords(states);
     const probes = [...this.#monitors.values()].flatMap((last): Probe[] => {
       const { id, type } = last.resource;
       if (type !== name) return [];
       // The last monitor of a stopped resource may be older than its parameters.
-      const parameters = records.of(id).mayRun ? last.parameters : configured.get(baseId(id));
+      const parameters = records.mayRun(id) ? last.parameters : configured.get(baseId(id));
       return parameters === undefined ? [] : [{ kind, subject: id, call: { ...last, parameters } }];
     });
     const compared = await Promise.all(probes.map((probe) => this.#compareOne(probe, present, candidate)));

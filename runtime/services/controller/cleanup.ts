@@ -3,13 +3,14 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
+import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
 import type { ControllerContext } from "./effects.ts";
-import { probeAgainEdits } from "./maintenance/kept-services.ts";
-import { activeResources } from "./status/history.ts";
+import { activeResources, historyOf } from "./status/history.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
 
@@ -17,6 +18,8 @@ export interface Cleanup {
   readonly resource?: string;
   readonly node?: string;
   readonly operation?: string;
+  /** Also forgets the start records. */
+  readonly release?: true;
 }
 
 /** `answer` is called on commit, or with the refusal. */
@@ -34,7 +37,7 @@ export function cleanUp(
     return;
   }
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
-  const parts = nodes.map((node) => cleanUpNode(node, wanted, request.operation, context));
+  const parts = nodes.map((node) => cleanUpNode(node, wanted, request, context));
   const edits = parts.flatMap((part) => part.edits);
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
@@ -43,7 +46,8 @@ export function cleanUp(
   }
   const where = request.node === undefined ? "" : ` on ${request.node}`;
   const skipped = parts.flatMap((part) => part.skipped);
-  const text = [`Cleared the failures of ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
+  const done = request.release ? "Requested the release of" : "Cleared the failures of";
+  const text = [`${done} ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
   writer.write(edits, () => respond({ outcome: "done", text }));
   if (edits.length > 0) context.replan("failures and history were cleaned up");
 }
@@ -54,11 +58,11 @@ interface NodeCleanup {
   readonly skipped: readonly string[];
 }
 
-/** The history of a running service is deleted only if a probe follows: otherwise the service would be started a second time. */
+/** A start record takes the place of a running service's history, so that a probe follows even if probes are disabled or the service was deleted. */
 function cleanUpNode(
   node: ConfiguredNode,
   wanted: ReadonlySet<string> | undefined,
-  operation: string | undefined,
+  { operation, release }: Cleanup,
   context: ControllerContext,
 ): NodeCleanup {
   const cib = context.writer.working;
@@ -66,23 +70,29 @@ function cleanUpNode(
   const isAway = context.incarnationOf(node.id) === undefined;
   const isWanted = (resource: string) => wanted === undefined || wanted.has(baseId(resource)) || wanted.has(resource);
   const running = activeResources(cib, id).filter(isWanted);
-  const probeAgain = isAway ? [] : probeAgainEdits(context, id, running);
-  // Those edits change the configuration, which needs quorum.
-  const staying = new Set(isAway || (probeAgain.length > 0 && !context.primary) ? running : []);
-  const forgotten = resourcesIn(cib, id).filter((resource) => isWanted(resource) && !staying.has(resource));
+  const staying = new Set(isAway ? running : []);
+  // A release also covers a record whose probe is still to come.
+  const unobserved = release && !isAway ? unobservedOn(cib, id).map((resource) => resource.id) : [];
+  const forgotten = [...resourcesIn(cib, id), ...unobserved].filter(
+    (resource) => isWanted(resource) && !staying.has(resource),
+  );
   for (const resource of isAway ? [] : forgotten)
-    context.emit({ type: "send", to: node.id, message: { type: "history-clear", resource } });
+    context.emit({ type: "send", to: node.id, message: { type: "history-clear", resource, ...given({ release }) } });
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
   const edits = [
-    ...(context.primary ? probeAgain : []),
+    ...(isAway || release ? [] : running)
+      .flatMap((resource) => historyOf(cib, id, resource) ?? [])
+      .map((history) => reportEdit(id, history)),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
+    ...(release ? forgotten : []).flatMap((resource) => withdrawalEdits(cib, id, resource)),
     ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource, operation)),
   ];
   if (staying.size === 0) return { edits, skipped: [] };
-  const why = isAway ? `${node.name} is offline` : "probes are disabled and there is no quorum";
   return {
     edits,
-    skipped: [`Not probed again: ${[...staying].sort(compareText).join(", ")} on ${node.name}, because ${why}.`],
+    skipped: [
+      `Not ${release ? "released" : "probed again"}: ${[...staying].sort(compareText).join(", ")} on ${node.name}, because ${node.name} is offline.`,
+    ],
   };
 }
 

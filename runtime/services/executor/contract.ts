@@ -3,7 +3,7 @@
 import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
+import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
 import type { Operation, OperationResult, Recheck } from "../messages.ts";
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
@@ -14,6 +14,8 @@ export interface ExecutorConfig extends BugInjection {
   readonly incarnation: Incarnation;
   readonly digest: OperationDigest;
   readonly nextCallId: () => number;
+  /** The start records that earlier incarnations have left. */
+  readonly recorded?: readonly ResourceIdentity[] | undefined;
   /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
   readonly gatherMonitors?: boolean;
   /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */
@@ -27,7 +29,7 @@ export type ExecutorInput =
   | Tick
   | { readonly type: "operation"; readonly operation: Operation }
   | { readonly type: "operation-cancel"; readonly resource: string; readonly operationKey: string }
-  | { readonly type: "history-clear"; readonly resource: string }
+  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
   | { readonly type: "operation-noted"; readonly callId: number }
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
   | Recheck

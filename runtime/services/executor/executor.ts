@@ -8,14 +8,24 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { AgentOutcome } from "../calls.ts";
+import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
+import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";
+import { identityIn, recordElement } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
-import { endsRecurring, expectedRc, forgetOperation, recordPending, recordResult, withNotes } from "./history.ts";
+import {
+  endsRecurring,
+  expectedRc,
+  forgetOperation,
+  isRecorded,
+  recordPending,
+  recordResult,
+  withNotes,
+} from "./history.ts";
 import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
-import { monitorAsStarted } from "./outdated.ts";
+import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,
@@ -35,7 +45,7 @@ import {
   nothingToDo,
   promotedAfter,
 } from "./rules.ts";
-import { agentCall, type Next, OperationRun, observedAfter } from "./run.ts";
+import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 
 /** Per resource. */
@@ -43,7 +53,6 @@ export const MAX_QUEUED = 64;
 /** The oldest are dropped first. */
 export const MAX_UNACKNOWLEDGED_RESULTS = 8192;
 const MANY_BUSY = 8;
-const KEEPS_PARAMETERS = new Set(["promote", "demote", "notify", "stop", "migrate_to"]);
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
@@ -54,6 +63,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #unacknowledged = new Map<number, OperationResult>();
   /** By call id. */
   readonly #calls = new Map<number, ResourceState>();
+  /** The resources that may be running, but have no history. */
+  readonly #unobserved: Map<string, ResourceIdentity>;
   #allowed: boolean | undefined = true;
   #resultCount = 0;
   #epochOffsetMs = 0;
@@ -63,6 +74,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
+    this.#unobserved = new Map(config.recorded?.map((resource) => [resource.id, resource]));
     this.#timetable = new Timetable(config.gatherMonitors === true);
     this.#requests = new Requests({
       nodeName: config.name,
@@ -99,6 +111,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
       case "history-clear":
         this.#clear(input.resource, nowMs);
+        if (input.release) this.#release(input.resource);
         break;
       case "operation-noted":
         this.#unacknowledged.delete(input.callId);
@@ -141,7 +154,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const history = this.#historyWithPending(managed);
       if (history !== undefined) resources.push(history);
     }
-    return element("lrm", { id: `${this.#config.self}` }, [element("lrm_resources", {}, resources)]);
+    const records = [...this.#unobserved.values()].sort((a, b) => compareText(a.id, b.id)).map(recordElement);
+    return element("lrm", { id: `${this.#config.self}` }, [element("lrm_resources", {}, resources), ...records]);
   }
 
   #historyWithPending(managed: ResourceState): Element | undefined {
@@ -231,8 +245,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   #acceptRecurring(managed: ResourceState, operation: Operation, nowMs: number): void {
     this.#cancel(managed.id, operation.operationKey, nowMs);
-    const asStarted = this.#asStarted(managed, operation);
-    const recurring: Recurring = { operation, asStarted, dueMs: nowMs, last: undefined };
+    const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
     managed.recurring.set(operation.operationKey, recurring);
     this.#timetable.schedule(recurring, nowMs + operation.startDelayMs);
     const { observed } = managed;
@@ -246,13 +259,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#timetable.recheck(managed, nowMs);
     recurring.last = { rc: observed.rc, status: "done", reason: "" };
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
-  }
-
-  #asStarted({ id, started }: ResourceState, monitor: Operation): Operation | undefined {
-    const { digest, operationParameters } = this.#config;
-    const differs = ({ parameters }: Operation): boolean => digest({ ...monitor, parameters }) !== digest(monitor);
-    const asStarted = started && differs(started) && monitorAsStarted(monitor, started, operationParameters?.(id));
-    return asStarted && differs(asStarted) ? asStarted : undefined;
   }
 
   /** Also applies to a monitor that is running now, or is not scheduled yet. */
@@ -289,8 +295,23 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
     this.#endRecurring(managed, nowMs);
     managed.observed = undefined;
+    if (managed.history !== undefined && isActive(managed.history))
+      this.#unobserved.set(resource, identityIn(managed.history));
     managed.history = undefined;
     if (isIdle(managed) && !managed.active) this.#resources.delete(resource);
+  }
+
+  /** Follows `#clear`. An operation in progress keeps its record, since its result brings the history back. */
+  #release(id: string): void {
+    const managed = this.#resources.get(id);
+    const resource = this.#unobserved.get(id);
+    const action = managed?.running?.run.operation.action ?? "monitor";
+    if (resource === undefined || action !== "monitor") return;
+
+    this.#unobserved.delete(id);
+    if (managed !== undefined) managed.active = false;
+    const call = releaseCall(this.#config.nextCallId(), resource);
+    this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
   }
 
   #outcome(id: number, outcome: AgentOutcome, nowMs: number): void {
@@ -344,8 +365,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       if (managed.running !== undefined || waits) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
-      const asStarted = managed.recurring.get(waiting.operation.operationKey)?.asStarted;
-      const run = new OperationRun(waiting.operation, managed.promoted, nowMs, asStarted);
+      const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
       managed.latest = waiting.operation;
       if (waiting.recurring) managed.recheckAtMs = undefined;
@@ -383,7 +403,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const call = { id, device, verb: "check", timeoutMs: next.timeoutMs } as const;
       this.#effects.push({ type: "plugin-call", kind: "fence-device", call });
     } else {
-      const call = agentCall(id, running.run.asStarted ?? operation, next.verb, next.timeoutMs);
+      const call = agentCall(id, operation, next.verb, next.timeoutMs);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
@@ -444,9 +464,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const reported =
       outdated === undefined
         ? operation
-        : monitorAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id));
-    if (!managed.active) managed.started = undefined;
-    else if (operation.intervalMs === 0 && !KEEPS_PARAMETERS.has(operation.action)) managed.started = reported;
+        : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id));
     this.#report(managed, reported, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
   }
 
@@ -471,6 +489,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     };
     if (result.status !== "cancelled") {
       managed.history = recordResult(managed.history, result, this.#config.name, this.#config.digest);
+      if (isRecorded(operation)) this.#unobserved.delete(managed.id);
     }
     this.#unacknowledged.set(result.callId, result);
     if (this.#unacknowledged.size > MAX_UNACKNOWLEDGED_RESULTS) {

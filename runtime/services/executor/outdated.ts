@@ -1,14 +1,24 @@
-// Gives a monitor the parameters and agent that the service was started with. A probe is reported with them: it replaces the history, so the scheduler would
-// otherwise miss a change that needs a restart or reload. A recurring monitor runs with them: an unmanaged service is not restarted after a change.
+// Combines an operation with the agent and parameters that its service was started with.
 
 import type { Outdated } from "../calls.ts";
 import type { Operation } from "../messages.ts";
 
-/** Parameters in `ofOperations` differ between start and monitor anyway, so they keep the monitor's values. */
-export function monitorAsStarted(monitor: Operation, start: Outdated, ofOperations?: ReadonlySet<string>): Operation {
-  const parameters = Object.fromEntries([
-    ...Object.entries(start.parameters).filter(([name]) => !ofOperations?.has(name)),
-    ...Object.entries(monitor.parameters).filter(([name]) => ofOperations?.has(name)),
+type Parameters = Operation["parameters"];
+
+/** Parameters in `ofOperations` differ between operations anyway, so they keep their own values. */
+export function parametersAsStarted(
+  own: Parameters,
+  start: Parameters,
+  ofOperations?: ReadonlySet<string>,
+): Parameters {
+  return Object.fromEntries([
+    ...Object.entries(start).filter(([name]) => !ofOperations?.has(name)),
+    ...Object.entries(own).filter(([name]) => ofOperations?.has(name)),
   ]);
-  return { ...monitor, resource: start.resource ?? monitor.resource, parameters };
+}
+
+/** The form in which a probe is reported. It replaces the history, so the scheduler would otherwise miss a change that needs a restart or reload. */
+export function probeAsStarted(probe: Operation, start: Outdated, ofOperations?: ReadonlySet<string>): Operation {
+  const parameters = parametersAsStarted(probe.parameters, start.parameters, ofOperations);
+  return { ...probe, resource: start.resource ?? probe.resource, parameters };
 }

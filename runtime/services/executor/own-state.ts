@@ -5,7 +5,7 @@
 // confirms it.
 //
 // A resource that the node no longer knows is removed from the status and probed again: the node clears its history at once on a cleanup, which may never be
-// committed.
+// committed. If it was active, a <start_record> takes the place of its history (start-records/reported.ts).
 
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
@@ -13,7 +13,9 @@ import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
+import { isActive } from "../controller/status/history.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
+import { identityIn, recordElement, START_RECORD } from "../start-records/reported.ts";
 import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
 
 interface NodeIdentity {
@@ -75,7 +77,29 @@ export function mergeNodeState(recorded: Element, own: Element, options: BugInje
   if (recordedResources === undefined) {
     return ownResources === undefined ? recorded : replaced(recorded, lrm, withChildren(lrm, [ownResources]));
   }
-  return replaced(recorded, lrm, replaced(lrm, recordedResources, withChildren(recordedResources, remembered)));
+  const histories = withChildren(recordedResources, remembered);
+  return replaced(
+    recorded,
+    lrm,
+    withRecords(replaced(lrm, recordedResources, histories), [lrm, childNamed(own, "lrm")]),
+  );
+}
+
+/** Lists what may be running by either of the `sources`, but has no history in the merged <lrm>. */
+function withRecords(merged: Element, sources: readonly (Element | undefined)[]): Element {
+  const listed = new Set(childNamed(merged, "lrm_resources")?.children.map(({ attributes }) => attributes["id"]));
+  const children = merged.children.filter(({ name }) => name !== START_RECORD);
+
+  for (const lrm of sources) {
+    const histories = childrenNamed(childNamed(lrm, "lrm_resources"), "lrm_resource");
+    for (const candidate of [...childrenNamed(lrm, START_RECORD), ...histories]) {
+      const isRecord = candidate.name === START_RECORD;
+      if (listed.has(candidate.attributes["id"]) || !(isRecord || isActive(candidate))) continue;
+      listed.add(candidate.attributes["id"]);
+      children.push(isRecord ? candidate : recordElement(identityIn(candidate)));
+    }
+  }
+  return withChildren(merged, children);
 }
 
 /** Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was never committed. */

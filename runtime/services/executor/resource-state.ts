@@ -18,8 +18,6 @@ interface QueuedOperation {
 
 export interface Recurring {
   readonly operation: Operation;
-  /** The operation with the agent and parameters of the start, if the configuration has changed since. */
-  readonly asStarted?: Operation | undefined;
   /** Set by the timetable, like `isRecheck`. */
   dueMs: number;
   last: ExitStatus | undefined;
@@ -46,8 +44,6 @@ export interface ResourceState {
   /** The agent wants its next recurring monitor by then. */
   recheckAtMs: number | undefined;
   latest: Operation | undefined;
-  /** The start, reload or probe that tells which agent and parameters it runs with. */
-  started: Operation | undefined;
   observed: Observation | undefined;
   promoted: boolean;
   /** It may be running here. */
@@ -65,7 +61,6 @@ export function newResourceState(id: string): ResourceState {
     recurring: new Map(),
     recheckAtMs: undefined,
     latest: undefined,
-    started: undefined,
     observed: undefined,
     promoted: false,
     active: false,

@@ -14,7 +14,7 @@
 
 import { backoff } from "../../kernel/backoff.ts";
 import { isReload } from "../../model/failed-reload.ts";
-import type { AgentCall, AgentOutcome, AgentVerb, Outdated } from "../calls.ts";
+import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import {
   type ExitStatus,
@@ -28,7 +28,6 @@ import {
   OCF_RUNNING_PROMOTED,
   stateAfter,
   verbOf,
-  withoutDegradation,
 } from "./ocf.ts";
 
 /** For an operation without a configured timeout. */
@@ -59,13 +58,12 @@ export class OperationRun {
   readonly startedMs: number;
   /** Set if a probe found the service running with an earlier configuration. */
   outdated: Outdated | undefined;
-  /** A monitor tries this first. If it finds nothing healthy, the service may have been restarted by hand with the configured parameters. */
-  asStarted: Operation | undefined;
   #deadlineMs: number;
   #calledMs = 0;
   #startupMs = 0;
   readonly #wasPromoted: boolean;
-  readonly #native: boolean;
+  /** Of the agent that serves the calls. After a change of agent, that is not the one that the operation names. */
+  #native: boolean;
   /** Time before the deadline that is reserved for the read-back. */
   readonly #reserveMs: number;
   #phase: "look" | "act" | "read" = "act";
@@ -80,9 +78,8 @@ export class OperationRun {
   #isUnanswered = false;
   #unansweredActs = 0;
 
-  constructor(operation: Operation, wasPromoted: boolean, nowMs: number, asStarted?: Operation) {
+  constructor(operation: Operation, wasPromoted: boolean, nowMs: number) {
     this.operation = operation;
-    this.asStarted = asStarted;
     this.#wasPromoted = wasPromoted;
     this.#native = isNative(operation.resource);
     this.startedMs = nowMs;
@@ -110,6 +107,7 @@ export class OperationRun {
 
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
+    if (this.#phase === "act" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
     if (this.#phase === "act") return this.#afterAction(outcome, nowMs);
     if (this.#phase === "look") return this.#afterPrecheck(outcome, nowMs);
     if (this.#failedReload !== undefined) return this.#readAfterReload(this.#failedReload, outcome, nowMs);
@@ -172,11 +170,6 @@ export class OperationRun {
   #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (action === "notify") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
-    if (this.asStarted !== undefined && outcome.outcome !== "unknown" && outcome.outcome !== "timeout") {
-      this.asStarted = undefined;
-      const rc = withoutDegradation(exitStatusOf(outcome, this.#wasPromoted).rc);
-      if (rc !== OCF_OK && rc !== OCF_RUNNING_PROMOTED) return this.#act(nowMs);
-    }
     if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
       this.outdated = outcome.outdated;
       const { state } = outcome.outdated;
@@ -309,5 +302,12 @@ export function isSurvivedReload({ operation, rc, status, reason }: OperationRes
 export function agentCall(id: number, operation: Operation, verb: AgentVerb, timeoutMs: number): AgentCall {
   const { resource, parameters, meta } = operation;
   const intervalMs = verb === "monitor" && operation.action === "monitor" ? operation.intervalMs : 0;
-  return { id, resource, verb, parameters, meta, timeoutMs, intervalMs };
+  const call = { id, resource, verb, parameters, meta, timeoutMs, intervalMs };
+  const isPartOfStart = verb === "monitor" && (operation.action === "start" || operation.action === "migrate_from");
+  return isPartOfStart ? { isPartOfStart, ...call } : call;
+}
+
+export function releaseCall(id: number, resource: ResourceIdentity): AgentCall {
+  const timeoutMs = DEFAULT_OPERATION_TIMEOUT_MS;
+  return { id, resource, verb: "release", parameters: {}, meta: {}, timeoutMs, intervalMs: 0 };
 }

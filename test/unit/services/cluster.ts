@@ -20,6 +20,7 @@ import type {
   PluginAbort,
   PluginCall,
   PluginOutcome,
+  ResourceIdentity,
 } from "../../../runtime/services/calls.ts";
 import type { ClusterEvent, NodeEffect, NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
@@ -90,6 +91,8 @@ export class Cluster {
   readonly devices = new Map<string, "works" | "lies" | "hangs" | "fails" | "reads off" | "cuts">();
   /** Nodes that a device in mode "cuts" has unfenced. */
   readonly letIn = new Set<string>();
+  /** The start records that a new incarnation finds. */
+  recordedOn: (node: NodeId) => readonly ResourceIdentity[] = () => [];
   /** Called before the ordinary answer of an agent; returns another one, or "hang". */
   onAgentCall: ((node: string, call: AgentCall) => AgentOutcome | "hang" | undefined) | undefined;
   /** Called for each call of an alert sink; returns its outcome, or "hang". By default every call succeeds. */
@@ -157,6 +160,7 @@ export class Cluster {
         detectionTimeoutMs: 1_000,
         runId: `0000000${node.id}-0000-0000-0000-${`${node.incarnation}`.padStart(12, "0")}`,
         epochMs: EPOCH_MS + this.nowMs,
+        recorded: this.recordedOn(node.id),
         boot: `n${node.id}.${this.#boots.get(node.id) ?? 0}`,
       },
       { ...snapshotOf(node.log), entries: node.log.entries },

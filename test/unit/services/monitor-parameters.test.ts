@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
-import type { AgentCall } from "../../../runtime/services/calls.ts";
 import { Cluster } from "./cluster.ts";
+import { Machine } from "./start-records/machine.ts";
 
 const DB = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "db" }];
 
@@ -13,26 +13,19 @@ function attributes(id: string, name: string, value: string, kind = "instance_at
 }
 
 /** db is a script agent whose service is identified by its port. A failed monitor gets the node fenced. */
-function started(ofMonitor: string) {
-  const monitor = `<op id="m" name="monitor" interval="10s" timeout="5s" on-fail="fence">${ofMonitor}</op>`;
+function started(name: string, value: string) {
+  const monitor = `<op id="m" name="monitor" interval="10s" timeout="5s" on-fail="fence">${attributes("of-monitor", name, value)}</op>`;
   const sets = attributes("own", "port", "1") + attributes("meta", "is-managed", "true", "meta_attributes");
   const db = `<primitive id="db" class="ocf" provider="lab" type="db">${sets}<operations>${monitor}</operations></primitive>`;
   const power = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
   const there = `<constraints><rsc_location id="l" rsc="db" node="n2" score="50"/></constraints>`;
   const cluster = new Cluster(3, `<crm_config/><nodes/><resources>${power}${db}</resources>${there}`);
-  const service: { port: string | undefined; monitors: AgentCall["parameters"][] } = { port: undefined, monitors: [] };
-  cluster.onAgentCall = (node, { verb, parameters, intervalMs }) => {
-    if (node !== "n2") return undefined;
-    if (verb !== "monitor") service.port = verb === "start" ? parameters["port"] : undefined;
-    if (verb !== "monitor") return undefined;
-    if (intervalMs > 0) service.monitors.push(parameters);
-    if (service.port === undefined || service.port !== parameters["port"])
-      return { outcome: "exit", code: 7, reason: "" };
-    return { outcome: "exit", code: 0, reason: "" };
-  };
+  const machine = new Machine([name]);
+  cluster.onAgentCall = (node, call) => (node === "n2" ? machine.call(call) : undefined);
+  const monitors = () => machine.invoked.filter(({ intervalMs }) => intervalMs > 0).map(({ parameters }) => parameters);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  return { cluster, service };
+  return { cluster, machine, monitors };
 }
 
 function set(cluster: Cluster, kind: string, id: string, value: string): void {
@@ -45,40 +38,37 @@ function set(cluster: Cluster, kind: string, id: string, value: string): void {
 }
 
 function changedWhileUnmanaged() {
-  const { cluster, service } = started(attributes("deep", "OCF_CHECK_LEVEL", "10"));
+  const { cluster, machine, monitors } = started("OCF_CHECK_LEVEL", "10");
   cluster.run(3000);
   set(cluster, "meta_attributes", "meta", "false");
   set(cluster, "instance_attributes", "own", "2");
-  return { cluster, service, hasFailed: () => cluster.xml(1).includes("fail-count-db") };
+  return { cluster, machine, monitors, hasFailed: () => cluster.xml(1).includes("fail-count-db") };
 }
 
 test("an unmanaged service is monitored with the parameters of its start, until it is restarted", () => {
-  const { cluster, service, hasFailed } = changedWhileUnmanaged();
-  assert.deepEqual(service.monitors.at(-1), { port: "1", OCF_CHECK_LEVEL: "10" });
+  const { cluster, monitors, hasFailed } = changedWhileUnmanaged();
+  assert.deepEqual(monitors().at(-1), { port: "1", OCF_CHECK_LEVEL: "10" });
   assert.equal(hasFailed(), false);
   set(cluster, "meta_attributes", "meta", "true");
   assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
-  assert.deepEqual(service.monitors.slice(-2), Array(2).fill({ port: "2", OCF_CHECK_LEVEL: "10" }));
+  assert.deepEqual(monitors().slice(-2), Array(2).fill({ port: "2", OCF_CHECK_LEVEL: "10" }));
 });
 
 test("its monitor fails only if neither the old nor the new parameters find it", () => {
-  const { cluster, service, hasFailed } = changedWhileUnmanaged();
-  service.port = "2";
+  const { cluster, machine, hasFailed } = changedWhileUnmanaged();
+  machine.services.clear();
+  machine.services.add("db:2");
   cluster.run(30_000);
   assert.equal(hasFailed(), false, "restarted by hand");
-  service.port = undefined;
+  machine.services.clear();
   cluster.run(30_000);
   assert.equal(hasFailed(), true);
 });
 
 test("a monitor that overrides a parameter of its resource is started once", () => {
-  const { cluster, service } = started(attributes("other", "port", "9"));
-  const { onAgentCall } = cluster;
-  cluster.onAgentCall = (node, call) => {
-    const outcome = onAgentCall?.(node, call);
-    return call.intervalMs > 0 ? { outcome: "exit", code: 0, reason: "" } : outcome;
-  };
+  const { cluster, machine, monitors } = started("port", "9");
+  machine.services.add("db:9");
   cluster.run(15_000);
-  assert.deepEqual(service.monitors, [{ port: "9" }, { port: "9" }]);
+  assert.deepEqual(monitors(), [{ port: "9" }, { port: "9" }]);
   assert.equal(cluster.whenEvent({ code: "restless" }), undefined);
 });

@@ -1,23 +1,23 @@
-// Adds probes for services that were left running on a node and deleted while it was away. The scheduler probes only configured resources, and the new
-// incarnation has no history. Whatever the probes find is handled as an orphan.
+// Adds a probe for each start record that the scheduler does not probe, above all for that of a deleted service. The node probes it as it was started, and
+// whatever it finds without a configuration is an orphan.
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import { keptStateOf } from "../../../model/records/kept-state.ts";
-import { DELETED_PROBE } from "../../calls.ts";
+import { DELETED_PROBE, type ResourceIdentity } from "../../calls.ts";
 import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { lastCallId } from "../status/history.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
+import { isProbe } from "../transition/operations.ts";
 import { isConfigured } from "./kept-services.ts";
 
 /** The configured timeout was deleted too. A probe that times out counts as a failure, so the service is still stopped. */
 const PROBE_TIMEOUT_MS = 60_000;
 
 export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
-  // Without quorum the record cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
-  if (!context.primary) return graph;
-  const probes = context.config.nodes.flatMap((node) => probesOn(node, context));
+  const probes = context.config.nodes.flatMap((node) => probesOn(node, graph, context));
   if (probes.length === 0) return graph;
   // An input may name an action that is not in the graph.
   const lastId = graph.synapses.reduce((last, { id, action, inputs }) => {
@@ -30,30 +30,50 @@ export function withDeletedServicesProbed(graph: TransitionGraph, context: Contr
   return { ...graph, synapses: [...graph.synapses, ...added] };
 }
 
-function probesOn(
-  node: ConfiguredNode,
-  { writer: { working: cib }, incarnationOf }: ControllerContext,
-): Omit<GraphAction, "id">[] {
+function probesOn(node: ConfiguredNode, graph: TransitionGraph, context: ControllerContext): Omit<GraphAction, "id">[] {
+  if (context.incarnationOf(node.id) === undefined) return [];
+
   const nodeId = `${node.id}`;
-  const incarnation = incarnationOf(node.id);
-  const kept = incarnation === undefined ? undefined : keptStateOf(cib, nodeId);
-  if (kept === undefined || kept.incarnation === incarnation) return [];
+  const records = [...keptAndDeleted(node, context), ...unplanned(nodeId, graph, context)];
+  return [...new Map(records.map((record) => [record.id, record])).values()].map((primitive) => ({
+    kind: "resource",
+    operation: "monitor",
+    operationKey: operationKey(primitive.id, "monitor", 0),
+    node: node.name,
+    nodeId,
+    primitive,
+    attributes: {
+      CRM_meta_op_target_rc: `${OCF_NOT_RUNNING}`,
+      [`CRM_meta_${DELETED_PROBE}`]: "true",
+      CRM_meta_timeout: `${PROBE_TIMEOUT_MS}`,
+    },
+  }));
+}
+
+/** A configured resource has no probe if it is an instance beyond clone-max, or resource-discovery excludes the node. */
+function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: ControllerContext): ResourceIdentity[] {
+  const records = unobservedOn(writer.working, nodeId);
+  if (records.length === 0) return [];
+
+  const there = graph.synapses.map(({ action }) => action).filter((action) => action.nodeId === nodeId);
+  const probed = new Set(there.filter(isProbe).map(({ primitive }) => primitive?.id));
+  // Otherwise its own probe, which has the clone's meta attributes, is only postponed.
+  const isFinal = primary && !there.some(({ operation }) => operation === "stonith");
+  return records.filter(({ id }) => !probed.has(id) && (isFinal || !isConfigured(writer.working, id)));
+}
+
+/** For a member below feature level 6, which reports no records: the services that it had when it left. */
+function keptAndDeleted(node: ConfiguredNode, context: ControllerContext): readonly ResourceIdentity[] {
+  // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
+  if (!context.primary) return [];
+
+  const cib = context.writer.working;
+  const nodeId = `${node.id}`;
+  const kept = keptStateOf(cib, nodeId);
+  if (kept === undefined || kept.incarnation === context.incarnationOf(node.id)) return [];
+
   const boot = statusBoot(cib, nodeId);
   const hasRebooted = boot !== "" && kept.boot !== "" && boot !== kept.boot;
   if (hasRebooted) return [];
-  return (kept.agents ?? [])
-    .filter(({ id }) => !isConfigured(cib, id) && lastCallId(cib, nodeId, id) <= 0)
-    .map((primitive) => ({
-      kind: "resource",
-      operation: "monitor",
-      operationKey: operationKey(primitive.id, "monitor", 0),
-      node: node.name,
-      nodeId,
-      primitive,
-      attributes: {
-        CRM_meta_op_target_rc: `${OCF_NOT_RUNNING}`,
-        [`CRM_meta_${DELETED_PROBE}`]: "true",
-        CRM_meta_timeout: `${PROBE_TIMEOUT_MS}`,
-      },
-    }));
+  return (kept.agents ?? []).filter(({ id }) => !isConfigured(cib, id) && lastCallId(cib, nodeId, id) <= 0);
 }

@@ -1,12 +1,11 @@
-// Forces probes of services that were left running (`stop --keep-services`, maintenance) or cleaned up, even where probes are disabled.
+// Forces probes of services that may be running without a history, even where probes are disabled. They would count as stopped, and start twice.
 //
-// Without history or a probe they would count as stopped, and start twice. So while enable-startup-probes or resource-discovery disable any probe, the
-// coordinator lists such services in a node attribute, in the configuration to survive a cluster restart. The scheduler gets a CIB with probes enabled, and the
-// unwanted probes are removed from its plan.
+// A node reports such services by its start records. Members below feature level 6 neither report nor read those, so while enable-startup-probes or
+// resource-discovery disable any probe, the coordinator also lists the services that a node leaves running in a node attribute. The scheduler gets a CIB with
+// probes enabled, and the unwanted probes are removed from its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
-import type { CibEdit } from "../../../kernel/messages.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
@@ -14,6 +13,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { nodeState } from "../../attributes/edits.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
 import type { Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import { activeResources, lastCallId } from "../status/history.ts";
@@ -39,13 +39,6 @@ export function recordKeptServices(context: ControllerContext): void {
   }
 }
 
-/** Lists running services for a probe after their history is deleted. Empty if probes are enabled anyway. */
-export function probeAgainEdits(context: ControllerContext, id: string, services: readonly string[]): CibEdit[] {
-  if (services.length === 0 || !skipsProbes(configurationOf(context))) return [];
-  const cib = context.writer.working;
-  return nodeRecordEdits(cib, id, KEPT_SERVICES, [...new Set([...keptOn(cib, id), ...services])].sort().join(" "));
-}
-
 /** Refuses maintenance without quorum: the services could not be listed, so nothing would probe them later. */
 export function refuseKeepServices(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
   if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
@@ -56,16 +49,16 @@ export function refuseKeepServices(cib: Element, node: ConfiguredNode, isPrimary
 }
 
 /** The scheduler's input, with the probes of kept services enabled. Usually the working CIB itself. */
-export function withKeptServicesProbed({
-  writer: { working: cib },
-  config,
-  incarnationOf,
-}: ControllerContext): Element {
-  const returning = config.nodes.filter(
-    ({ id }) => incarnationOf(id) !== undefined && unprobedOn(cib, `${id}`).length > 0,
+export function withKeptServicesProbed(context: ControllerContext): Element {
+  const cib = context.writer.working;
+  if (!skipsProbes(configurationOf(context))) return cib;
+
+  const returning = context.config.nodes.filter(
+    ({ id }) => context.incarnationOf(id) !== undefined && wantedOn(cib, `${id}`).length > 0,
   );
   if (returning.length === 0) return cib;
-  const names = new Set(returning.flatMap(({ id }) => unprobedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
+
+  const names = new Set(returning.flatMap(({ id }) => wantedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
   const hidesKept = (location: Element): boolean => {
     const { node, rsc, [DISCOVERY]: discovery } = location.attributes;
     const isThere = node === undefined || returning.some(({ name }) => sameText(name, node));
@@ -86,9 +79,10 @@ const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "clu
 export function withOnlyKeptProbes(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
   if (propertiesIn(configurationOf(context)).startupProbes) return graph;
   const cib = context.writer.working;
+  const wanted = new Map(context.config.nodes.map(({ id }) => [`${id}`, new Set(wantedOn(cib, `${id}`))]));
   const withoutProbe = (synapse: Synapse): Synapse => {
     const { action } = synapse;
-    if (!isProbe(action) || keptOn(cib, action.nodeId ?? "").includes(action.primitive?.id ?? "")) return synapse;
+    if (!isProbe(action) || wanted.get(action.nodeId ?? "")?.has(action.primitive?.id ?? "")) return synapse;
     return { ...synapse, action: { ...action, kind: "pseudo" } };
   };
   return { ...graph, synapses: graph.synapses.map(withoutProbe) };
@@ -100,6 +94,12 @@ function keptOn(cib: Element, id: string): readonly string[] {
 
 function unprobedOn(cib: Element, id: string): readonly string[] {
   return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && isConfigured(cib, resource));
+}
+
+/** The configured services that must be probed on a node. */
+function wantedOn(cib: Element, id: string): readonly string[] {
+  const recorded = unobservedOn(cib, id).map((resource) => resource.id);
+  return [...unprobedOn(cib, id), ...recorded.filter((resource) => isConfigured(cib, resource))];
 }
 
 /** Accepts clone instance ids too. */

@@ -5,6 +5,9 @@ import { nodeState } from "../../attributes/edits.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../messages.ts";
 
+/** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
+const REFUSED: ReadonlySet<string | undefined> = new Set(["2", "5"]);
+
 export function historyOf(cib: Element, nodeId: string, resource: string): Element | undefined {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");
   return childNamed(childNamed(lrm, "lrm_resources"), "lrm_resource", resource);
@@ -22,8 +25,7 @@ export function lastCallId(cib: Element, nodeId: string, resource: string): numb
 export function activeResources(cib: Element, nodeId: string): string[] {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");
   const histories = childrenNamed(childNamed(lrm, "lrm_resources"), "lrm_resource");
-  const active = histories.filter((history) => history.attributes["class"] !== "stonith" && isActive(history));
-  return active.map((history) => history.attributes["id"] ?? "");
+  return histories.filter(isActive).map((history) => history.attributes["id"] ?? "");
 }
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
@@ -49,14 +51,16 @@ function byCallId(history: Element | undefined): readonly Element[] {
   return [...(history?.children ?? [])].sort((a, b) => callId(a) - callId(b));
 }
 
-/** The latest conclusive operation decides. */
-function isActive(history: Element): boolean {
+/** Whether a service may be running: the latest conclusive operation decides. A fence device runs nowhere. */
+export function isActive(history: Element): boolean {
+  if (history.attributes["class"] === "stonith") return false;
+
   let active = false;
   for (const entry of byCallId(history)) {
     const { operation, "rc-code": rc, "op-status": status } = entry.attributes;
     const stopped = (operation === "stop" || operation === "migrate_to") && rc === "0" && status === "0";
     if (stopped || (operation === "monitor" && rc === "7")) active = false;
-    else if (operation !== "monitor" || rc === "0" || rc === "8" || rc === "9") active = true;
+    else if (operation !== "monitor" || !REFUSED.has(rc)) active = true;
   }
   return active;
 }

@@ -13,6 +13,7 @@ import {
   recordResult,
 } from "../../executor/history.ts";
 import type { OperationResult } from "../../messages.ts";
+import { withdrawalEdits } from "../../start-records/reported.ts";
 import { historyOf } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 
@@ -38,6 +39,7 @@ export function historyEdits(
   return [
     { edit: "set", path: parent, attributes: {} },
     { edit: "put", parent, element: recordResult(previous, result, node.name, digest) },
+    ...withdrawalEdits(cib, `${node.id}`, resource),
   ];
 }
 

@@ -2,13 +2,14 @@
 //
 // The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may forbid related activations (a second
 // promoted instance) or make a stop needless, so both wait. With utilization placement they wait for every probe, because unprobed resources occupy capacity
-// that seems free.
+// that seems free. The probe of a deleted service holds back whatever may have replaced it.
 
 import { propertiesIn } from "../../../model/cib/properties.ts";
+import { DELETED_PROBE } from "../../calls.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import type { Related } from "../planning/related.ts";
-import { isProbe } from "./operations.ts";
+import { isProbe, metaOf } from "./operations.ts";
 import type { TransitionRun } from "./run.ts";
 
 /** Actions that a later probe result may make needless. */
@@ -30,6 +31,9 @@ export class Probes {
   readonly #byNode = new Map<string | undefined, number[]>();
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
+  readonly #ofDeleted: number[] = [];
+  /** The resources that have the agent of a deleted service, or are unprobed themselves. */
+  readonly #successors = new Set<string | undefined>();
 
   constructor(run: TransitionRun, related: Related, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
@@ -41,12 +45,18 @@ export class Probes {
       addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       addTo(this.#byNode, action.nodeId, action.id);
       if (isByUtilization) this.#ofCapacity.add(action.id);
+      if (metaOf(action, DELETED_PROBE) !== undefined) this.#ofDeleted.push(action.id);
     }
+
+    const agents = new Set(this.#ofDeleted.map((id) => run.action(id)?.primitive?.type));
+    for (const { action } of agents.size === 0 ? [] : run.graph.synapses)
+      if (isProbe(action) || agents.has(action.primitive?.type)) this.#successors.add(action.primitive?.id);
   }
 
   /** True if a probe of this or a related resource is pending. */
   arePendingFor(resource: string): boolean {
     if (this.#isCapacityUnknown()) return true;
+    if (this.#successors.has(resource) && this.#ofDeleted.some((id) => this.#run.isOpen(id))) return true;
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 

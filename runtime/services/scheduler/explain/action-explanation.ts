@@ -85,6 +85,7 @@ const WAIT_CODES: Readonly<Partial<Record<Rule, string>>> = {
   "connection-for-chore": "guest",
   "anti-colocation": "colocation",
   capacity: "capacity",
+  replacement: "replacement",
   shutdown: "leaving",
   "coordinator-last": "leaving",
 };

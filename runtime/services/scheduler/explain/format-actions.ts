@@ -42,5 +42,6 @@ const WHY: Readonly<Record<string, string>> = {
   bundle: " (order of the bundle)",
   container: " (what it runs in)",
   capacity: " (makes room)",
+  replacement: " (it may replace that orphan)",
   guest: " (its node)",
 };

@@ -19,6 +19,7 @@ import { Phases } from "./phases.ts";
 import type { Plan, Task } from "./plan.ts";
 import { orderPrecedences, precedencesOf } from "./precedences.ts";
 import { orderProbes } from "./probes.ts";
+import { orderReplacements } from "./replacements.ts";
 import { Scopes } from "./scopes.ts";
 
 export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]): Plan {
@@ -39,6 +40,7 @@ export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]):
   orderUnfencing(context);
   orderShutdowns(context);
   orderCapacity(context);
+  orderReplacements(context);
   // Last, since it asks which probes the other rules have delayed.
   orderProbes(context, precedences);
 

@@ -69,6 +69,8 @@ export const PREFERENCES = [
   "target-reachable",
   /** Stops free a node's capacity before starts and migrations use it. */
   "capacity",
+  /** An orphan stops before a resource that may be its successor is probed there, or starts anywhere. */
+  "replacement",
   /** A probe may find a resource active, so what would wait for its stop waits for the probe. */
   "probe-before-stop",
   /** A probe may find a resource active, and make its restart or that of its dependents needless. */

@@ -3,6 +3,7 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
+import { agentOf, isNew, mayReplace } from "../observe/successors.ts";
 import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isStuck } from "./goal.ts";
@@ -24,7 +25,13 @@ export function seedsOf(situation: Situation): Finding[] {
     const note: Note = (claim, premise) => findings.push({ instance, claim, premise });
     for (const source of SOURCES) source(goals(instance), note, situation);
   }
-  return [...failedHosts(situation), ...findings, ...heldSurplus(situation), ...awaitedProbes(situation)];
+  return [
+    ...failedHosts(situation),
+    ...findings,
+    ...heldSurplus(situation),
+    ...stuckOrphans(situation),
+    ...awaitedProbes(situation),
+  ];
 }
 
 function failures({ instance, node }: Goal, note: Note): void {
@@ -149,6 +156,21 @@ function heldSurplus({ cluster, goals }: Situation): Finding[] {
     const premise: Premise = { kind: "frozen", instance: surplus };
     return newcomers.slice(0, excess).map((instance): Finding => ({ instance, claim: "no start", premise }));
   });
+}
+
+/** An orphan whose stop has failed still runs, so its successor would be a second copy. */
+function stuckOrphans({ cluster }: Situation): Finding[] {
+  const stuck = cluster.instances.filter(
+    ({ service, frozen, active }) => service.orphan && frozen === "failed" && active.length > 0,
+  );
+
+  return flatMap(stuck, (orphan) =>
+    cluster.instances
+      .filter((instance) => agentOf(instance) === agentOf(orphan) && mayReplace(instance) && isNew(cluster, instance))
+      .map(
+        (instance): Finding => ({ instance, claim: "no start", premise: { kind: "stuck-orphan", instance: orphan } }),
+      ),
+  );
 }
 
 /** With fencing, a node that is joining holds back whatever might already run on it. */

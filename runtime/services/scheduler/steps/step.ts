@@ -29,6 +29,8 @@ export type Premise =
   | { readonly kind: "failure" | "changed" | "pending"; readonly instance: Instance; readonly fact: Fact }
   /** The instance is active on several nodes, or has `frozen` set. */
   | { readonly kind: "multiple-active" | "frozen"; readonly instance: Instance }
+  /** The instance is an orphan that cannot be stopped, and the resource may be its successor. */
+  | { readonly kind: "stuck-orphan"; readonly instance: Instance }
   | { readonly kind: "unfinished-migration"; readonly instance: Instance; readonly migration: Migration }
   /** The partition has no quorum; fencing is enabled without a device; fencing is disabled; no resource is managed. */
   | { readonly kind: "no-quorum" | "no-fence-device" | "fencing-disabled" | "nothing-managed" }

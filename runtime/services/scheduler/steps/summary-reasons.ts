@@ -28,6 +28,8 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       return `failure of ${premise.instance.id}`;
     case "frozen":
       return frozenText(premise.instance);
+    case "stuck-orphan":
+      return `failed stop of ${premise.instance.id}`;
     case "distrust":
     case "connection-unplaced":
       return `fencing of ${premise.node.name}`;

@@ -251,9 +251,13 @@ for (const [verb, outcome, attempts] of [
     });
     const resource = { id: "a", class: "ocf", provider: "test", type: "test" };
     const call = { id: 1, verb, timeoutMs: 60_000, intervalMs: 0, resource, parameters: {}, meta: {} };
-    const plan = { subject: "a", plugin: "test", perform, failed: unknown, timedOut: unknown, aborted: unknown };
+    const attempt = () => perform().catch(unknown);
+    const plan = { subject: "a", plugin: "test", failed: unknown, timedOut: unknown, aborted: unknown };
     const calls = createCalls(() => undefined);
-    const made = calls.make("resource-agent", call, repeatedAfterSpawnerLoss(call, plan));
+    const made = calls.make("resource-agent", call, {
+      ...plan,
+      perform: (lifetime) => repeatedAfterSpawnerLoss(call, lifetime, attempt),
+    });
     await until(() => existsSync(flag), "the program runs");
     // Answers come in order, so the program is reported by then.
     await sh("true");

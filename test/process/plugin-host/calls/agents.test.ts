@@ -64,7 +64,7 @@ export default defineResourceAgent({
     await fs.remove(params.file);
   },
   promotion: {
-    async promote({ state }) { await state.set("promoted", "yes"); },
+    async promote({ fs, params, state }) { await fs.writeText(params.file, params.text); await state.set("promoted", "yes"); },
     async demote({ state }) { await state.remove("promoted"); },
   },
 });`;
@@ -149,6 +149,17 @@ for (const by of ["start", "found"]) {
   });
 }
 
+test("a running resource gets the present value of a secret, which is no change of its parameters", async () => {
+  const secret = join(folder, "rotated-secret");
+  const parameters = { file: join(folder, "rotated"), text: `secret:file:${secret}` };
+  writeFileSync(secret, "first");
+  assert.deepEqual(await call("start", "r", parameters), done);
+  writeFileSync(secret, "second");
+  assert.equal(await stateOf("r", parameters), "running");
+  assert.deepEqual(await call("promote", "r", parameters), done);
+  assert.equal(readFileSync(parameters.file, "utf8"), "second");
+});
+
 test("an agent that can reload reports it, and then counts as started with the new parameters", async () => {
   const [old, fresh] = ["old", "fresh"].map((text) => ({ file: join(folder, "fluid"), text }));
   assert.ok(old && fresh);
@@ -188,8 +199,8 @@ test("a resource whose agent changed is stopped by the old agent, and its state 
   assert.deepEqual(await call("start", "c", parameters), done);
   assert.equal(await stateOf("c", parameters), "running");
   assert.equal(logged.at(-1), "state of marker");
-  assert.match(await stateOf("c", parameters, "other"), /its agent is now other, no longer marker/);
-  assert.deepEqual(await call("stop", "c", parameters, "other"), done);
+  assert.match(await stateOf("c", parameters, "other"), /its agent is no longer marker/);
+  assert.equal((await call("stop", "c", parameters, "other")).servedBy?.type, "marker");
   assert.equal(await stateOf("c", parameters, "other"), "stopped", "the one that stopped it reads it back");
   assert.equal(await stateOf("c", parameters, "other"), "stopped");
   assert.equal(logged.at(-1), "state of undefined");

@@ -14,15 +14,14 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { StartedResources } from "../../../../runtime/plugin-host/calls/started.ts";
-import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import type { AgentCalls } from "../../../../runtime/plugin-host/calls/agents.ts";
 import { OcfAgents } from "../../../../runtime/plugin-host/classes/installed-ocf-agents.ts";
 import { ocfScripts } from "../../../../runtime/plugin-host/classes/ocf-scripts.ts";
-import { ScriptAgents } from "../../../../runtime/plugin-host/classes/script-agents.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { PluginLogLine } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
+import { scriptCalls } from "./script-calls.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-scripts-"));
 const agents = join(directory, "resource.d");
@@ -34,13 +33,16 @@ after(() => {
 });
 
 const logged: PluginLogLine[] = [];
-const around = { childEnvironment: { SYSTOLE_NODE: "n1" }, log: (line: PluginLogLine) => logged.push(line) };
+const problems: string[] = [];
 
 /** A new incarnation of the node, which remembers what it has started. */
-function newIncarnation(): ScriptAgents {
+function newIncarnation(): AgentCalls {
   const installed = new OcfAgents([agents], {});
-  const started = new StartedResources(openStateStore(join(directory, "state")));
-  return new ScriptAgents({ ocf: ocfScripts(installed, { HA_SBIN_DIR: "/tools" }) }, around, started);
+  return scriptCalls({ ocf: ocfScripts(installed, { HA_SBIN_DIR: "/tools" }) }, directory, {
+    log: (line) => logged.push(line),
+    onEvent: ({ code }) => problems.push(code),
+    onReport: (_, report) => report?.degraded !== undefined && problems.push("degraded"),
+  });
 }
 
 function install(type: string, body: string, metadata = ""): void {
@@ -58,7 +60,7 @@ function callOf(type: string, verb: AgentCall["verb"], more: Partial<AgentCall> 
   return { id: calls, resource, verb, parameters: {}, meta: {}, timeoutMs: 10_000, intervalMs: 0, ...more };
 }
 
-async function call(on: ScriptAgents, wanted: AgentCall, signal = new AbortController().signal): Promise<AgentOutcome> {
+async function call(on: AgentCalls, wanted: AgentCall, signal = new AbortController().signal): Promise<AgentOutcome> {
   const plan = on.plan(wanted);
   return await plan.perform(Lifetime.until(signal)).catch((error: unknown) => plan.failed(error));
 }
@@ -130,18 +132,15 @@ test("a resource is stopped as it was started, also in the node's next incarnati
     ...callOf("kept", "stop", changed),
     resource: { id: "r-kept", class: "ocf", provider: "systole", type: "dummy" },
   };
-  assert.ok(next.serves(other), "also when another agent is configured by now");
   await call(next, callOf("kept", "monitor", changed));
   await call(next, other);
   await call(next, callOf("kept", "stop", changed));
   assert.deepEqual(readFileSync(join(directory, "kept"), "utf8").trim().split("\n"), [
     "start 1",
-    "monitor 2",
     "monitor 1",
     "stop 1",
     "stop 2",
   ]);
-  assert.ok(!next.serves(other));
 });
 
 test("a probe finds a resource that was started with other parameters, and names them", async () => {
@@ -162,6 +161,31 @@ test("a probe finds a resource that was started with other parameters, and names
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
   await call(newIncarnation(), callOf("address", "stop", { parameters: { ip: "2" } }));
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
+});
+
+test("each call reads the secret; a missing one is reported, and the service is stopped with its last value", async () => {
+  const [file, heard, secret] = ["login", "login-calls", "login-secret"].map((name) => join(directory, name));
+  assert.ok(file && heard && secret);
+  const act = `case $1 in start) touch ${file};; stop) rm ${file};; *) [ -e ${file} ] || exit 7;; esac`;
+  install("login", `echo "$1 $OCF_RESKEY_key" >> ${heard}; ${act}`);
+  const node = newIncarnation();
+  const login = (verb: AgentCall["verb"], intervalMs = 0) =>
+    call(node, callOf("login", verb, { parameters: { key: `secret:file:${secret}` }, intervalMs }));
+
+  writeFileSync(secret, "one");
+  await login("start");
+  writeFileSync(secret, "two");
+  await login("monitor", 1000);
+
+  rmSync(secret);
+  problems.length = 0;
+  await login("monitor", 1000);
+  await login("stop");
+  assert.deepEqual(problems, ["secret-missing", "degraded"]);
+  assert.equal(readFileSync(heard, "utf8"), "start one\nmonitor two\nmonitor two\nstop two\nmonitor two\n");
+
+  const start = await login("start");
+  assert.ok(start.outcome === "error" && start.code === "not-installed");
 });
 
 for (const [earlier, code] of Object.entries({ stopped: 7, failed: 1 })) {

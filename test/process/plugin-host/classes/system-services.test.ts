@@ -5,12 +5,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { StartedResources } from "../../../../runtime/plugin-host/calls/started.ts";
-import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { ScriptAgents } from "../../../../runtime/plugin-host/classes/script-agents.ts";
 import { systemServices } from "../../../../runtime/plugin-host/classes/system-services.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
+import { scriptCalls } from "./script-calls.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-services-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -26,12 +24,7 @@ function program(path: string, body: string): void {
   chmodSync(path, 0o755);
 }
 
-const around = { childEnvironment: {}, log: () => {} };
-const agents = new ScriptAgents(
-  systemServices(paths),
-  around,
-  new StartedResources(openStateStore(join(directory, "state"))),
-);
+const agents = scriptCalls(systemServices(paths), directory);
 let calls = 0;
 
 async function callService(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {

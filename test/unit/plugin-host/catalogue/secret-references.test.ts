@@ -1,11 +1,12 @@
 // References to secrets that are stored on the node instead of in the configuration.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
+import { ResourceSecrets, resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 
 test("files are read without their final newline, variables are resolved, and other values are unchanged", (context) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
@@ -35,4 +36,18 @@ test("a missing secret is refused with its location, or omitted where refusal is
     assert.throws(() => resolveSecrets({ password: value }, "power"), { code: "not-installed", message: problem });
     assert.deepEqual(resolveSecrets({ password: value, user: "a" }), { given: { user: "a" }, secrets: [] });
   }
+});
+
+test("Pacemaker's secret is read from the directory of its resource, if it matches its MD5 sum", (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "db", "password");
+  mkdirSync(join(directory, "db"));
+  writeFileSync(file, "hush\n");
+  writeFileSync(`${file}.sign`, `${createHash("md5").update("hush").digest("hex")}\n`);
+  const resolve = () => new ResourceSecrets(directory).resolve("db:1", { password: "lrm://" });
+  assert.deepEqual(resolve(), { given: { password: "hush" }, secrets: ["hush"] });
+
+  writeFileSync(file, "other\n");
+  assert.deepEqual([resolve().given, resolve().missing !== undefined], [{}, true]);
 });

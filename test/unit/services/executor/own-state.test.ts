@@ -10,9 +10,17 @@ function entry(id: string, callId: number): Element {
   return element("lrm_rsc_op", { id, "call-id": `${callId}` });
 }
 
-function state(incarnation: number, resources: Readonly<Record<string, readonly Element[]>>): Element {
+/** `records`: the resources that may run, but have no history. */
+function state(
+  incarnation: number,
+  resources: Readonly<Record<string, readonly Element[]>>,
+  records: readonly string[] = [],
+): Element {
   const list = Object.entries(resources).map(([id, entries]) => element("lrm_resource", { id }, entries));
-  const lrm = element("lrm", { id: "2" }, [element("lrm_resources", {}, list)]);
+  const lrm = element("lrm", { id: "2" }, [
+    element("lrm_resources", {}, list),
+    ...records.map((id) => element("start_record", { id, class: "", type: "" })),
+  ]);
   return element("node_state", { id: "2", [INCARNATION]: `${incarnation}` }, [lrm]);
 }
 
@@ -29,31 +37,31 @@ test("an unrecorded result counts, even for a resource that the status lacks", (
 });
 
 test("a cleaned-up history does not come back", () => {
-  const recorded = state(1, { web: [entry("web_last_0", 5)] });
+  const recorded = state(1, { web: [entry("web_last_0", 5)] }, ["shop"]);
   const own = state(1, {
     web: [entry("web_last_failure_0", 4), entry("web_last_0", 5)],
     shop: [entry("shop_last_0", 2)],
   });
   assert.equal(mergeNodeState(recorded, own), recorded);
   const busy = state(1, { web: [entry("web_last_failure_0", 4), entry("web_last_0", -1)] });
-  assert.deepEqual(mergeNodeState(recorded, busy), state(1, { web: [entry("web_last_0", -1)] }));
+  assert.deepEqual(mergeNodeState(recorded, busy), state(1, { web: [entry("web_last_0", -1)] }, ["shop"]));
 });
 
 test("a pending entry that the node does not confirm is replaced by the node's state", () => {
   const pending = element("lrm_rsc_op", { id: "web_last_0", "call-id": "-1", "op-status": "-1" });
   const recorded = state(1, { web: [entry("web_monitor_10000", 2), pending], shop: [pending] });
   const own = state(1, { web: [entry("web_last_0", 1), entry("web_monitor_10000", 2)] });
-  const merged = state(1, { web: [entry("web_monitor_10000", 2), entry("web_last_0", 1)] });
+  const merged = state(1, { web: [entry("web_monitor_10000", 2), entry("web_last_0", 1)] }, ["shop"]);
   assert.deepEqual(mergeNodeState(recorded, own), merged);
   const busy = state(1, { web: [pending, entry("web_monitor_10000", 2)] });
   assert.deepEqual(mergeNodeState(busy, busy), busy);
 });
 
-test("a history that the node has cleared does not stay in the status unchanged, whether or not the cleanup was committed", () => {
+test("a history that the node has cleared gives way to a start record, whether or not the cleanup was committed", () => {
   const recorded = state(1, { web: [entry("web_last_0", 3)], shop: [entry("shop_last_0", 5)] });
   const own = state(1, { shop: [entry("shop_last_0", 5)] });
-  assert.deepEqual(mergeNodeState(recorded, own), own);
-  assert.deepEqual(mergeNodeState(recorded, state(1, {})), state(1, {}));
+  assert.deepEqual(mergeNodeState(recorded, own), state(1, { shop: [entry("shop_last_0", 5)] }, ["web"]));
+  assert.deepEqual(mergeNodeState(recorded, state(1, {})), state(1, {}, ["web", "shop"]));
 });
 
 test("a monitor that the node has ended no longer counts as active, but a failure that it found stays", () => {

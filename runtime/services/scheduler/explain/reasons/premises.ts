@@ -54,6 +54,8 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
 
   // Other instances
   derived: derivedReasons,
+  "stuck-orphan": (_, { instance: { id } }) =>
+    cause("orphan-active", `it may replace the deleted ${id}, which has failed to stop`, { resource: id }),
   missing: (_, { tie }) => missingReason(tie),
 
   // The cluster

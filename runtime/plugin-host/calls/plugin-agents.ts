@@ -1,0 +1,198 @@
+// Runs the functions of resource agent plugins, and maps their results to executor outcomes.
+
+import { isDeepStrictEqual } from "node:util";
+import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { isStarting } from "../../services/start-records/dispatcher.ts";
+import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
+import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { PluginProcess } from "../sandbox/plugin-process.ts";
+import { GuestFailure, GuestGone } from "../sandbox/session.ts";
+import { exclusiveRefusal, performVerb } from "./agent-verbs.ts";
+import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
+
+/** Loads agents. On a node, each has its own process. */
+export interface AgentSource {
+  load(
+    kind: "resource-agent",
+    name: string,
+    lifetime?: Lifetime,
+  ): Promise<{ readonly manifest: Manifest; readonly pluginProcess: Pick<PluginProcess, "call"> }>;
+}
+
+function isAgentErrorCode(code: string): code is AgentErrorCode {
+  return Object.hasOwn(OCF_EXIT_CODES, code);
+}
+
+function isDenial({ code }: PluginError): boolean {
+  return code === "permission-denied" || code === "permission-withheld";
+}
+
+/** Maps an error to an outcome. If the plugin's process has exited, its progress is unknown. */
+export function failureOutcome(error: unknown): AgentOutcome {
+  if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
+  if (error instanceof GuestFailure) {
+    const code = isAgentErrorCode(error.code) ? error.code : "generic";
+    return { outcome: "error", code, reason: oneLine(error.message) };
+  }
+  if (error instanceof PluginError) {
+    const denied = isDenial(error);
+    if (error.isTransient) return { outcome: "unknown", reason: error.message };
+    if (error.code === "plugin-excess") return { outcome: "error", code: "generic", reason: error.message };
+    const code = error.code === "plugin-parameters" ? "not-configured" : denied ? "privileges" : "not-installed";
+    return { outcome: "error", code, reason: error.message };
+  }
+  if (isAgentError(error)) return { outcome: "error", code: error.code, reason: oneLine(error.message) };
+  return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
+}
+
+interface BoundInstance {
+  readonly instance: Instance;
+  /** Why some parameters were left out. */
+  readonly problem?: string;
+}
+
+interface CachedInstance extends BoundInstance {
+  readonly manifest: Manifest;
+  readonly permissions: Invocation["permissions"];
+  readonly resolved: ResolvedParameters<string>;
+}
+
+/** The union of the permissions at the start and the current ones. */
+function withPermissions(manifest: Manifest, permissions: Invocation["permissions"]): Manifest {
+  const all: Record<string, readonly string[] | true> = { ...manifest.permissions };
+  for (const [kind, granted] of Object.entries(permissions)) {
+    const now = all[kind];
+    all[kind] = Array.isArray(now) && Array.isArray(granted) ? [...new Set([...now, ...granted])] : granted;
+  }
+  return isDeepStrictEqual(all, manifest.permissions) ? manifest : { ...manifest, permissions: all };
+}
+
+/** An agent that can reload applies any change without a restart. */
+function withNotes(outcome: AgentOutcome, reloads: boolean): AgentOutcome {
+  return reloads ? { notes: { restart: [] }, ...outcome } : outcome;
+}
+
+export class PluginAgents {
+  readonly #plugins: AgentSource;
+  readonly #deps: InstanceDeps;
+  /** The last instance of each resource: creating one costs more than a monitor. */
+  readonly #instances = new Map<string, CachedInstance>();
+  /** Resources whose invalid report has been emitted as an event, so that later monitors do not repeat it. */
+  readonly #warnedOfReport = new Set<string>();
+
+  constructor(plugins: AgentSource, deps: InstanceDeps) {
+    this.#plugins = plugins;
+    this.#deps = deps;
+  }
+
+  /** Never rejects. `endsMs`: the deadline, by `performance.now()`. */
+  async run(
+    invocation: Invocation,
+    resolved: ResolvedParameters<string>,
+    lifetime: Lifetime,
+    endsMs: number,
+  ): Promise<Attempt> {
+    const { call, configured } = invocation;
+    const { id, type } = call.resource;
+    let bound: BoundInstance | undefined;
+    let attempt: Attempt;
+    let reloads = false;
+
+    try {
+      const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type, lifetime);
+      lifetime.throwIfOver();
+      reloads = manifest.functions.includes("reload");
+      const refusal = exclusiveRefusal(manifest, call);
+      if (refusal !== undefined) return { outcome: refusal };
+
+      bound = this.#instance(invocation, resolved, manifest);
+      const { instance } = bound;
+      invocation.begin({ ...manifest.permissions });
+
+      const caller = instance.caller(lifetime, endsMs, call.intervalMs);
+      const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
+      const { reportProblem, ...result } = await performVerb({ manifest, invoke, redact: instance.redact }, call);
+
+      if (reportProblem !== undefined) this.#warnOfReport(id, reportProblem);
+      if (call.verb === "stop" && result.outcome.outcome === "done" && manifest.permissions.promotionScore === true)
+        this.#deps.onAttribute(promotionAttribute(id), null);
+      attempt = { ...result, ...given({ changed: configured && changedNames(id, instance, manifest, configured) }) };
+    } catch (error) {
+      attempt = { outcome: failureOutcome(error) };
+    }
+
+    return {
+      ...attempt,
+      outcome: withNotes(redactOutcome(attempt.outcome, bound?.instance), reloads),
+      isHarmless: (bound?.instance.sideEffects() ?? 0) === 0,
+      ...given({ invalidParameters: bound?.problem }),
+    };
+  }
+
+  /** Drops what is cached for a resource that does not run here. */
+  forget(resource: string): void {
+    this.#instances.delete(resource);
+  }
+
+  #warnOfReport(resource: string, text: string): void {
+    if (this.#warnedOfReport.has(resource)) return;
+    this.#warnedOfReport.add(resource);
+    this.#deps.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource });
+  }
+
+  #instance(invocation: Invocation, resolved: ResolvedParameters<string>, manifest: Manifest): BoundInstance {
+    const { call, permissions, isLenient } = invocation;
+    const { id } = call.resource;
+
+    // A start needs a new instance, to count its side effects from zero.
+    const last = isStarting(call.verb) ? undefined : this.#instances.get(id);
+    const fits = last?.manifest === manifest && (isLenient || last.problem === undefined);
+    if (fits && isDeepStrictEqual(last.resolved, resolved) && isDeepStrictEqual(last.permissions, permissions))
+      return last;
+
+    const make = (read: typeof readParameters): Instance =>
+      bindInstance(withPermissions(manifest, permissions), id, resolved, this.#deps, {}, read);
+    const bound = isLenient ? bindLeniently(make) : { instance: make(readParameters) };
+    this.#instances.set(id, { ...bound, manifest, permissions, resolved });
+    return bound;
+  }
+}
+
+/** Uses all parameters if they are valid, otherwise only the valid ones. */
+function bindLeniently(make: (read: typeof readParameters) => Instance): BoundInstance {
+  try {
+    return { instance: make(readParameters) };
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    return { instance: make(readUsableParameters), problem: error.message };
+  }
+}
+
+/** The parameters of the instance that differ in the configuration. None if that is invalid. */
+function changedNames(
+  id: string,
+  { params }: Instance,
+  manifest: Manifest,
+  configured: AgentCall["parameters"],
+): string[] {
+  try {
+    const { values } = readParameters(manifest.parameters, resolveSecrets(configured, id).given, "");
+    const names = Object.keys(manifest.parameters.properties);
+    return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
+  } catch {
+    return [];
+  }
+}
+
+function redactOutcome(outcome: AgentOutcome, instance: Instance | undefined): AgentOutcome {
+  if (!("reason" in outcome) || outcome.reason === undefined || instance === undefined) return outcome;
+  return { ...outcome, reason: instance.redact(outcome.reason) };
+}

@@ -1,0 +1,37 @@
+// The contract between the dispatcher and whoever runs agents: the plugin host on a node, or a simulation.
+
+import type { Report } from "../../model/records/resource-report.ts";
+import type { AgentCall, AgentOutcome } from "../calls.ts";
+import type { StartRecord } from "./records.ts";
+
+/** One run of an agent's function or script. */
+export interface Invocation {
+  /** With the agent and the parameters to use. */
+  readonly call: AgentCall;
+  /** Those of the start, which a plugin keeps beside its current ones. */
+  readonly permissions: StartRecord["permissions"];
+  /** The resource may be running, so neither a missing secret nor an invalid parameter may prevent the call. */
+  readonly isLenient: boolean;
+  /** The configured parameters, if they differ from those of `call`. */
+  readonly configured?: AgentCall["parameters"];
+  /** Must be called just before the agent runs, with its current permissions. If it throws, the agent must not run. */
+  begin(permissions: StartRecord["permissions"]): void;
+}
+
+/** The result of an invocation. */
+export interface Attempt {
+  readonly outcome: AgentOutcome;
+  /** Monitors only. */
+  readonly report?: Report;
+  /** The agent is known to have had no side effect. */
+  readonly isHarmless?: boolean;
+  /** Why invalid parameters were left out. */
+  readonly invalidParameters?: string;
+  /** Why a secret was left out, or replaced by its last value. */
+  readonly missingSecret?: string;
+  /** The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a restart would only fail. */
+  readonly changed?: readonly string[];
+}
+
+/** Yields invocations, one at a time, and is resumed with the attempt of each. */
+export type Steps<Result = Attempt> = Generator<Invocation, Result, Attempt>;

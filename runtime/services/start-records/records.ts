@@ -1,0 +1,152 @@
+// Start records: the agent, parameters and permissions with which each resource was started on this node. They outlive the configuration and the node's
+// process, but not the boot of the machine.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/schema";
+import { given } from "../../kernel/objects.ts";
+import { tryParseJson } from "../../model/values/text.ts";
+import type { ResourceIdentity } from "../calls.ts";
+import { isNative } from "../executor/ocf.ts";
+
+/** Present while the resource may run. The first release wrote only this key. */
+const STARTED_KEY = "host:started";
+const RECORD_KEY = "host:started-as";
+/** The boot id of the machine when the record was written. Earlier releases do not write it. */
+const BOOT_KEY = "host:started-boot";
+
+const parametersSchema = Type.Record(Type.String(), Type.String());
+
+const recordSchema = Type.Object({
+  /** The agent: `ocf:heartbeat:IPaddr2`, or the bare name of a plugin, which has no colon. */
+  type: Type.String(),
+  /** As in the CIB, with secret references unresolved. */
+  parameters: parametersSchema,
+  permissions: Type.Record(Type.String(), Type.Union([Type.Immutable(Type.Array(Type.String())), Type.Literal(true)])),
+  /** `found`: it was already running at the first probe. */
+  by: Type.Enum(["start", "found"]),
+  /** The last reload, if it failed: its parameters and error. */
+  failedReload: Type.Optional(Type.Object({ parameters: parametersSchema, reason: Type.String() })),
+});
+const validator = Compile(recordSchema);
+
+export type StartRecord = Readonly<Static<typeof recordSchema>>;
+
+/** Text values by resource and key. A write is visible to the node's next process when it returns. */
+export interface RecordStorage {
+  /** The resources that may have values. */
+  instances(): readonly string[];
+  of(resource: string): {
+    get(key: string): string | undefined;
+    /** Writes `more` in the same step. Throws if nothing was written. */
+    set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
+    /** Never throws. */
+    remove(...keys: readonly string[]): void;
+  };
+}
+
+/** `ocf:heartbeat:IPaddr2` */
+export function agentName({ class: agentClass, provider, type }: ResourceIdentity): string {
+  return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
+}
+
+/** The `type` of a record for this agent. */
+export function recordedType(resource: ResourceIdentity): string {
+  return isNative(resource) ? resource.type : agentName(resource);
+}
+
+/** The inverse of `recordedType`. */
+export function identityOf(id: string, recorded: string): ResourceIdentity {
+  if (!recorded.includes(":")) return { id, class: "ocf", provider: "systole", type: recorded };
+
+  const [agentClass = "", ...rest] = recorded.split(":");
+  // The name of a unit may have colons.
+  const provider = agentClass === "ocf" && rest.length > 1 ? rest.shift() : undefined;
+  return { id, class: agentClass, ...given({ provider }), type: rest.join(":") };
+}
+
+interface Entry {
+  readonly mayRun: boolean;
+  readonly record?: StartRecord;
+}
+
+const STOPPED: Entry = { mayRun: false };
+
+export class StartRecords {
+  readonly #storage: RecordStorage;
+  readonly #boot: string;
+  /** Cached, because every monitor reads its record. */
+  readonly #entries = new Map<string, Entry>();
+
+  constructor(storage: RecordStorage, boot: string) {
+    this.#storage = storage;
+    this.#boot = boot;
+  }
+
+  /** Undefined if it was not started, or by a release that kept no record. */
+  of(resource: string): StartRecord | undefined {
+    return this.#entry(resource).record;
+  }
+
+  mayRun(resource: string): boolean {
+    return this.#entry(resource).mayRun;
+  }
+
+  /** The recorded resources, each with the agent that started it. */
+  resources(): ResourceIdentity[] {
+    return this.#storage.instances().flatMap((id) => {
+      const record = this.of(id);
+      return record === undefined ? [] : [identityOf(id, record.type)];
+    });
+  }
+
+  /** Precedes a start. Throws as the storage does, which prevents the start. */
+  begin(resource: string, record: StartRecord): void {
+    this.#storage
+      .of(resource)
+      .set(RECORD_KEY, JSON.stringify(record), { [STARTED_KEY]: "true", [BOOT_KEY]: this.#boot });
+    this.#entries.set(resource, { mayRun: true, record });
+  }
+
+  /** Records a resource that runs already. A write error is no failure of the resource: the record then lasts until the node restarts. */
+  update(resource: string, record: StartRecord): void {
+    try {
+      this.begin(resource, record);
+    } catch {
+      this.#entries.set(resource, { mayRun: true, record });
+    }
+  }
+
+  forget(resource: string): void {
+    this.#storage.of(resource).remove(STARTED_KEY, RECORD_KEY, BOOT_KEY);
+    this.#entries.set(resource, STOPPED);
+  }
+
+  #entry(resource: string): Entry {
+    const entry = this.#entries.get(resource) ?? this.#read(resource);
+    this.#entries.set(resource, entry);
+    return entry;
+  }
+
+  #read(resource: string): Entry {
+    const values = this.#storage.of(resource);
+    const text = values.get(RECORD_KEY);
+    if (text === undefined && values.get(STARTED_KEY) === undefined) return STOPPED;
+
+    const boot = values.get(BOOT_KEY);
+    if (boot !== undefined && boot !== this.#boot) {
+      this.forget(resource);
+      return STOPPED;
+    }
+
+    try {
+      // The record of an earlier release counts for this boot, but not for the next: that could fence the node again and again.
+      if (boot === undefined) values.set(BOOT_KEY, this.#boot);
+    } catch {
+      // The next process tries again.
+    }
+
+    const parsed = text === undefined ? undefined : tryParseJson(text);
+    return validator.Check(parsed) ? { mayRun: true, record: parsed } : { mayRun: true };
+  }
+}

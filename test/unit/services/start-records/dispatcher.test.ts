@@ -1,0 +1,92 @@
+// Tests when a start record is kept and when it is forgotten, alike for plugins and scripts.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { AgentCall } from "../../../../runtime/services/calls.ts";
+import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
+import { Machine } from "./machine.ts";
+
+const MISSING = { missingSecret: "The secret is gone." };
+
+for (const provider of ["systole", "lab"]) {
+  /** `db` was started on port 1. */
+  function started() {
+    const machine = new Machine();
+    const resource = { id: "db", class: "ocf", provider, type: "db" };
+    const call = (verb: AgentCall["verb"], port = "1", more: Partial<AgentCall> = {}) =>
+      machine.call({ id: 1, resource, verb, parameters: { port }, meta: {}, timeoutMs: 1, intervalMs: 0, ...more });
+    const rc = (...args: Parameters<typeof call>) => exitStatusOf(call(...args), false).rc;
+    /** As the executor does it, which reads a plugin's stop back. */
+    const stops = (port = "1") => rc("stop", port) === 0 && (provider === "lab" || rc("monitor", port) === 7);
+    assert.equal(rc("start"), 0);
+    return { machine, call, rc, stops, mayRun: () => machine.records.mayRun("db") };
+  }
+
+  describe(`a resource of the provider ${provider}`, () => {
+    it("is monitored and stopped as it was started, also by the node's next process", () => {
+      const { machine, call, rc, stops, mayRun } = started();
+      machine.restart();
+      assert.equal(rc("monitor", "2", { intervalMs: 1000 }), 0);
+      assert.deepEqual(call("monitor", "2").outdated?.parameters, { port: "1" });
+      assert.deepEqual([stops("2"), [...machine.services], mayRun()], [true, [], false]);
+    });
+
+    it("is not stopped by a probe that cannot run, until the machine has rebooted", () => {
+      for (const [outcome, refusal] of [
+        [{ outcome: "error", code: "not-installed", reason: "" }, 5],
+        [{ outcome: "exit", code: 2, reason: "" }, 2],
+      ] as const) {
+        const { machine, rc } = started();
+        machine.override = () => ({ outcome });
+        assert.equal(rc("monitor"), 1);
+        machine.reboot();
+        assert.equal(rc("monitor"), refusal);
+      }
+    });
+
+    it("is not stopped by the word of a monitor that lacks a secret", () => {
+      const { machine, rc, mayRun } = started();
+      machine.override = () => ({ ...MISSING, outcome: { outcome: "exit", code: 7, reason: "" } });
+      assert.deepEqual([rc("monitor"), mayRun()], [1, true]);
+    });
+
+    it("is stopped without its secret, which counts only if the monitor confirms it", () => {
+      const { machine, stops, mayRun } = started();
+      const success =
+        provider === "lab" ? ({ outcome: "exit", code: 0, reason: "" } as const) : ({ outcome: "done" } as const);
+      machine.override = ({ verb }) => (verb === "stop" ? { ...MISSING, outcome: success } : MISSING);
+      assert.deepEqual([stops(), mayRun()], [false, true]);
+      machine.override = () => MISSING;
+      assert.deepEqual([stops(), mayRun()], [true, false]);
+    });
+
+    it("keeps its record when the earlier parameters fail and the new ones find nothing", () => {
+      const { machine, rc, mayRun } = started();
+      const outcome = { outcome: "exit", code: 1, reason: "" } as const;
+      machine.override = ({ parameters }) => (parameters["port"] === "1" ? { outcome } : undefined);
+      assert.deepEqual([rc("monitor", "2"), mayRun()], [1, true]);
+    });
+
+    it("keeps its record while it is still starting", () => {
+      const { machine, rc, mayRun } = started();
+      machine.services.clear();
+      assert.deepEqual([rc("monitor", "1", { isPartOfStart: true }), mayRun()], [7, true]);
+      assert.deepEqual([rc("monitor"), mayRun()], [7, false]);
+    });
+
+    it("is not started with other parameters while it may run with the earlier ones", () => {
+      const { machine, rc } = started();
+      assert.deepEqual([rc("start", "2"), [...machine.services]], [1, ["db:1"]]);
+      machine.services.clear();
+      assert.deepEqual([rc("start", "2"), [...machine.services]], [0, ["db:2"]]);
+    });
+
+    it("keeps running when it is released, and is no longer reported", () => {
+      const { machine, call } = started();
+      assert.deepEqual(machine.records.resources(), [{ id: "db", class: "ocf", provider, type: "db" }]);
+      call("release");
+      machine.restart();
+      assert.deepEqual([machine.records.resources(), [...machine.services]], [[], ["db:1"]]);
+    });
+  });
+}
