@@ -192,3 +192,10 @@ test("signature policy: keys are read at startup, and a policy that allows no pl
   const missing = { ...good(), pluginSignatures: { policy: "warn", keys: ["no-such.pem"] } };
   assert.throws(() => parse(missing), /The public key \/etc\/systole\/no-such\.pem cannot be read/);
 });
+
+test("variables for agents must be such as a process can have", () => {
+  const agentEnvironment = { https_proxy: "http://proxy.example:3128" };
+  assert.deepEqual(parse({ ...good(), agentEnvironment }).agentEnvironment, agentEnvironment);
+  for (const invalid of [{ "A=B": "c" }, { A: "b\0" }, { A: 1 }])
+    assert.throws(() => parse({ ...good(), agentEnvironment: invalid }), { code: "config-invalid" });
+});

@@ -75,3 +75,14 @@ ran vm start n2 0 ${at("n2", later)} call-id=18`),
     ).graph.synapses.map(({ action }) => `${action.operationKey} ${action.node}`);
   assert.deepEqual(plan(7), []);
 });
+
+test("the summary marks an action that cannot run", () => {
+  const blocked = (lines: string) => schedule(cibFromLines(lines), options).summary.map((action) => action.blocked);
+  const after = `${WEB.replace("web", "db")}\nran db monitor n1 7\nran db monitor n2 7
+<rsc_location id="nowhere" rsc="db" node="n1" score="-INFINITY"/>
+<rsc_location id="nowhere-else" rsc="db" node="n2" score="-INFINITY"/>
+<rsc_order id="db-first" first="db" then="web"/>`;
+
+  assert.deepEqual(blocked(BASIC), [undefined]);
+  assert.deepEqual(blocked(`${BASIC}\n${after}`), [true]);
+});
