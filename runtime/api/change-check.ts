@@ -32,12 +32,12 @@ export class ChangeCheck {
   }
 
   /** The refusal, or undefined if the change may go to the coordinator. */
-  async refusal({ id, edits, base }: ChangeRequest): Promise<ChangeOutcome | undefined> {
+  async refusal({ id, edits, base, tolerates }: ChangeRequest): Promise<ChangeOutcome | undefined> {
     if (!edits.some(mayAffectAgents) || this.#admitted.has(id)) return undefined;
     const { host } = this.#deps;
     const { adminEpoch, epoch } = versionOf(host.cib);
     // The coordinator refuses it as stale, so the client rebuilds it and retries.
-    if (base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
+    if (tolerates === undefined && base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
     const problems = await this.#blockingProblems(host.cib, edits);
     const [first] = problems;
     if (first !== undefined && !host.stored.recentRequests.some((request) => request.id === id)) {

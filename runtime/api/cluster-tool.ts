@@ -1,11 +1,17 @@
 // Handler of `cluster-tool`: runs a quick call of one of Pacemaker's tools within the node.
 
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
 import { BugError } from "../kernel/assert.ts";
+import { agentAuthor } from "../kernel/cib/authors.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { versionOf } from "../kernel/cib/version.ts";
+import { given } from "../kernel/objects.ts";
+import type { EditResult } from "../model/edits/plan.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
+import { nowMs } from "../os/clock.ts";
 import { orThrow, refused, SystoleError } from "../os/errors.ts";
 import { environmentFor } from "../os/programs/environment.ts";
 import { withClusterProperties } from "../pacemaker-tools/cib/presentation.ts";
@@ -22,6 +28,9 @@ import type { ViewFormation } from "./view-formation.ts";
 const SMALL_CIB_ELEMENTS = 4_000;
 /** No client waits longer for a response. */
 const PROCESS_TIMEOUT_MS = 60_000;
+/** The change that has won may wait for a lost member, and so for the next view. */
+const CONFLICT_TIMEOUT_MS = 30_000;
+const MAX_BACKOFF_MS = 100;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list"> {
@@ -56,7 +65,7 @@ export async function runClusterTool(
     if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
     return runInProcess([name, ...args], resource, deps.config.socket);
   }
-  const agent = isAgent ? `the agent of ${resource ?? name} on ${deps.config.self.name}` : undefined;
+  const agent = isAgent ? agentAuthor(resource ?? name, deps.config.self.name) : undefined;
   let [out, err] = ["", ""];
   const context: ToolContext = {
     resource,
@@ -97,13 +106,29 @@ function nodeStore({ host, config }: ToolDeps, agent: string | undefined): CibSt
     read: async () => withClusterProperties(host.cib, config.cluster),
     change: async (edit) => {
       if (agent === undefined) throw new BugError("An operator's change must be placed in a process");
-      const { edits, summary } = orThrow(edit(host.cib));
-      if (edits.length === 0) return host.cib;
-      const outcome = await host.change({ id: randomUUID(), who: recordedWho(agent), edits, why: summary });
-      if (outcome.outcome !== "done") throw refused("refused", outcome.reason);
+      await commitForAgent(host, agent, edit);
       return host.cib;
     },
   };
+}
+
+/** Computes the change again while other writers change the same elements, so that none overwrites another. */
+async function commitForAgent(host: NodeHost, agent: string, edit: (cib: Element) => EditResult): Promise<void> {
+  const deadlineMs = nowMs() + CONFLICT_TIMEOUT_MS;
+  for (let attempt = 1; ; attempt += 1) {
+    const { cib } = host;
+    const { edits, summary } = orThrow(edit(cib));
+    if (edits.length === 0) return;
+
+    const change = { id: randomUUID(), edits, base: versionOf(cib), who: recordedWho(agent), why: summary };
+    const outcome = await host.change({ ...change, tolerates: "all" });
+    if (outcome.outcome === "done") return;
+    const isStale = outcome.outcome === "refused" && outcome.code === "stale";
+    if (!isStale || nowMs() >= deadlineMs) throw refused("refused", outcome.reason);
+
+    // Random, so that the losers of a race do not collide again.
+    await sleep(Math.random() * Math.min(2 ** attempt, MAX_BACKOFF_MS));
+  }
 }
 
 function localNode({ host, config, status, request }: ToolDeps, { caller, agent }: Author): LocalNode {
@@ -115,11 +140,19 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
     quorate,
     report: async () => await status({}, caller),
     pendingAttribute: (name) => host.pendingAttribute(name),
-    setAttribute: async (node, name, value, dampeningMs) => {
+    setAttribute: async (node, name, value, dampeningMs, increment) => {
       // A local attribute is resent to each coordinator until it is in the CIB, so an agent need not wait.
-      if (node === config.self.name && (agent !== undefined || !quorate))
+      if (node === config.self.name && increment === undefined && (agent !== undefined || !quorate))
         return host.attribute(name, value, dampeningMs);
-      const body = { request: "attribute", id: randomUUID(), node, name, value, dampeningMs } as const;
+      const body = {
+        request: "attribute",
+        id: randomUUID(),
+        node,
+        name,
+        value,
+        dampeningMs,
+        ...given({ increment }),
+      } as const;
       const outcome = await (agent === undefined
         ? request({ request: { ...body, who: "" } }, caller)
         : host.request({ ...body, who: recordedWho(agent) }));

@@ -48,6 +48,6 @@ export async function sendRequest(session: Session, body: ServiceRequest, signal
   const request = { ...body, id: randomUUID(), who: session.who };
   const outcome = await session.call("request", { request }, given({ signal }));
   if (outcome.outcome !== "refused") return outcome.text;
-  const mayBeDone = outcome.code === "coordinator-changed";
+  const mayBeDone = outcome.code === "coordinator-changed" || outcome.code === "timeout";
   throw refused({ relayed: outcome.code }, mayBeDone ? outcome.reason : `Not done: ${outcome.reason}`);
 }

@@ -12,6 +12,7 @@ export type InjectedBug =
   | "aborted-call-not-awaited"
   | "arbiter-conflict-ignored"
   | "arbiter-timeout-taken-as-granted"
+  | "attribute-ack-before-commit"
   | "checksum-unchecked"
   | "client-table-lost"
   | "coordinators-log-wins"

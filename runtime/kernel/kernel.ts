@@ -25,6 +25,7 @@ import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
 import { PendingChanges, sanitizeRequest } from "./cib/pending-changes.ts";
+import { requestForLevel } from "./cib/precondition.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
@@ -343,8 +344,7 @@ class NodeKernel implements Kernel {
     }
     const { quorumVotes: _needed, arbiter: _voted, ...quorum } = verdict;
     this.#emit({ type: "standing", standing: { view, coordinator, ...quorum, established: true, primaryNumber } });
-    for (const request of this.#pendingChanges.sendAll(primaryNumber > 0))
-      this.#send(coordinator, { type: "change", view: view.id, request });
+    for (const request of this.#pendingChanges.sendAll(primaryNumber > 0)) this.#sendChange(view, request);
     this.#reconsider();
   }
 
@@ -419,7 +419,12 @@ class NodeKernel implements Kernel {
     const { standing } = this;
     if (this.#replication === undefined || standing === undefined) return;
     this.#pendingChanges.markSent(request.id, standing.primary);
-    this.#send(this.#coordinator, { type: "change", view: standing.view.id, request });
+    this.#sendChange(standing.view, request);
+  }
+
+  #sendChange({ id: view, members }: View, request: ChangeRequest): void {
+    const level = members.find(({ id }) => id === this.#coordinator)?.featureLevel ?? 0;
+    this.#send(this.#coordinator, { type: "change", view, request: requestForLevel(request, level) });
   }
 
   #fenced(node: NodeId, incarnation: number): void {

@@ -60,6 +60,11 @@ export interface ChangeRequest {
   readonly edits: readonly CibEdit[];
   /** Optimistic concurrency: refused as stale if adminEpoch or epoch has changed. */
   readonly base?: CibVersion;
+  /**
+   * Changes since `base` that do not make the request stale, unless they touch an element that it writes: those of agents, or those of all writers.
+   * Since feature level 6.
+   */
+  readonly tolerates?: "agents" | "all";
   readonly who: string;
   readonly why: string;
 }
@@ -139,7 +144,7 @@ export interface LogSnapshot {
   readonly position: LogPosition;
   /** Oldest first, bounded by RECENT_REQUESTS. */
   readonly recentRequests: readonly CompletedRequest[];
-  /** Oldest first, bounded by HISTORY_CHANGES and HISTORY_CHARACTERS. */
+  /** Oldest first, bounded by HISTORY_ENTRIES and HISTORY_CHARACTERS. */
   readonly history: readonly PastChange[];
 }
 

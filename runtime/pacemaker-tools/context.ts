@@ -35,8 +35,14 @@ export interface LocalNode {
   report(): Promise<StatusReport>;
   /** A write of this node's transient attribute that the CIB does not show yet (null: deleted); undefined if there is none. */
   pendingAttribute(name: string): string | null | undefined;
-  /** Sets a transient attribute of any node; null deletes it. */
-  setAttribute(node: string, name: string, value: string | null, dampeningMs: number): Promise<void>;
+  /** Sets a transient attribute of any node; null deletes it. With `increment`, a cluster that can add atomically does that instead. */
+  setAttribute(
+    node: string,
+    name: string,
+    value: string | null,
+    dampeningMs: number,
+    increment?: number,
+  ): Promise<void>;
 }
 
 export interface ToolContext {

@@ -5,10 +5,13 @@ import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import { createSession, queryReport, type Session, sendRequest } from "../client/session.ts";
 import { readText, TextError } from "../compat/text.ts";
+import { agentAuthor } from "../kernel/cib/authors.ts";
+import { given } from "../kernel/objects.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded } from "../os/bounded-read.ts";
 import { errorText } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
+import { ATTRIBUTE_FEATURE_LEVEL } from "../services/attributes/requests.ts";
 import { cibFileOf, requireLocalAccess } from "./cib/environment.ts";
 import { fileStore, liveStore } from "./cib-store.ts";
 import type { LocalNode, ProcessContext, ToolContext } from "./context.ts";
@@ -49,8 +52,10 @@ async function openSession(env: ToolIo["env"]): Promise<Session> {
   requireLocalAccess(env);
   // Loaded on demand: work on files does not need the schemas of the control API.
   const { connectApi } = await import("../client/connection.ts");
-  const who = env["SUDO_USER"] ? `${env["SUDO_USER"]}@${hostname()}` : thisUser();
-  return createSession(await connectApi(env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET), who);
+  const connection = await connectApi(env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
+  const { OCF_RESOURCE_INSTANCE: resource, SUDO_USER: sudoUser } = env;
+  if (resource) return createSession(connection, agentAuthor(resource, connection.hello.node));
+  return createSession(connection, sudoUser ? `${sudoUser}@${hostname()}` : thisUser());
 }
 
 async function localNode(session: Session): Promise<LocalNode> {
@@ -63,8 +68,9 @@ async function localNode(session: Session): Promise<LocalNode> {
     quorate: standing?.primary === true,
     report: async () => report,
     pendingAttribute: () => undefined,
-    setAttribute: async (target, name, value, dampeningMs) => {
-      await sendRequest(session, { request: "attribute", node: target, name, value, dampeningMs });
+    setAttribute: async (target, name, value, dampeningMs, increment) => {
+      const atomic = (session.hello.featureLevel ?? 0) >= ATTRIBUTE_FEATURE_LEVEL ? given({ increment }) : {};
+      await sendRequest(session, { request: "attribute", node: target, name, value, dampeningMs, ...atomic });
     },
   };
 }

@@ -76,7 +76,7 @@ export class Components {
       injectedBug,
       raceDelays: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
     });
-    this.attributes = new Attributes({ self, nodes, runId });
+    this.attributes = new Attributes({ self, nodes, runId, injectedBug });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const { detectionTimeoutMs } = config;
     const { quorum } = config.kernel;

@@ -88,11 +88,21 @@ export type ServiceMessage =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
+      /** Asks for an `attribute-receipt` with this number. Since feature level 6. */
+      readonly receipt?: number;
+    }
+  /** The update is committed, or refused. */
+  | {
+      readonly type: "attribute-receipt";
+      readonly node: string;
+      readonly name: string;
+      readonly receipt: number;
+      readonly refusal?: { readonly code: string; readonly reason: string };
     }
   | { readonly type: "request"; readonly request: CoordinatorRequest }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
 
-/** A client request other than a CIB change. Forwarded to the coordinator. */
+/** A client request other than a CIB change. Forwarded to the coordinator, or to the node whose attribute it sets. */
 export type ServiceRequest =
   | {
       readonly id: string;
@@ -120,6 +130,8 @@ export type ServiceRequest =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
+      /** Adds to the current value atomically. `value` is then for a node of an earlier release. Since feature level 6. */
+      readonly increment?: number;
       readonly who: string;
     };
 

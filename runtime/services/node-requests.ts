@@ -1,8 +1,9 @@
 // Forwards client requests to the coordinator, dispatches them there, and answers each exactly once.
 
-import { sanitizeMessage } from "../kernel/cib/content.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { type AttributeRequest, AttributeRequests } from "./attributes/requests.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
 import type { RouterDeps } from "./component-inputs.ts";
 import { refuseKeepServices } from "./controller/maintenance/kept-services.ts";
@@ -12,7 +13,7 @@ import type { Router } from "./router.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
 
-type RequestRouter = Pick<Router, "kernel" | "attributes" | "post">;
+type RequestRouter = Pick<Router, "kernel" | "post">;
 
 export class NodeRequests {
   readonly #config: Pick<NodeMachineConfig, "self" | "nodes">;
@@ -20,6 +21,7 @@ export class NodeRequests {
   readonly #deps: Pick<RouterDeps, "emit" | "send">;
   /** Local requests that the coordinator has not answered. */
   readonly #pending = new Set<string>();
+  readonly #attributes: AttributeRequests;
   #lastCoordinator: NodeId | undefined;
 
   constructor(
@@ -30,9 +32,13 @@ export class NodeRequests {
     this.#config = config;
     this.#router = router;
     this.#deps = deps;
+    this.#attributes = new AttributeRequests({
+      send: deps.send,
+      respond: (requestId, outcome) => deps.emit({ type: "request-answer", requestId, outcome }),
+    });
   }
 
-  submit(request: CoordinatorRequest): void {
+  submit(request: CoordinatorRequest, nowMs: number): void {
     const { standing } = this.#router.kernel;
     const refuse = (code: string, reason: string) =>
       this.#deps.emit({
@@ -44,15 +50,18 @@ export class NodeRequests {
     if (invalid !== undefined) refuse("bad-value", invalid);
     else if (standing?.established !== true) {
       refuse("no-coordinator", "The cluster has not formed a view yet. Ask again in a moment.");
-    } else if (this.#pending.size >= MAX_PENDING_REQUESTS) {
+    } else if (this.#pending.size + this.#attributes.size >= MAX_PENDING_REQUESTS) {
       refuse("busy", `${MAX_PENDING_REQUESTS} requests are already pending. Try again later.`);
+    } else if (request.request === "attribute") {
+      const owner = this.#config.nodes.find(({ name }) => name === request.node)?.id;
+      this.#attributes.submit(request, owner, standing, nowMs);
     } else {
       this.#pending.add(request.id);
       this.#deps.send(standing.coordinator, { type: "request", request });
     }
   }
 
-  /** Handles a request on the coordinator. */
+  /** Handles a request on the coordinator, or on the node whose attribute it sets. */
   coordinate(from: NodeId, request: CoordinatorRequest): void {
     if (request.request === "roster") {
       this.#router.post({ part: "roster", input: { type: "request", from, request } });
@@ -67,13 +76,8 @@ export class NodeRequests {
     this.#router.post({ part: "controller", input: { type: "request", from, request } });
   }
 
-  #setAttribute(from: NodeId, request: Extract<CoordinatorRequest, { request: "attribute" }>): void {
+  #setAttribute(from: NodeId, request: AttributeRequest): void {
     const { node, name, value, dampeningMs } = request;
-    const refusal = this.#router.attributes.refusal(node);
-    if (refusal !== undefined) {
-      this.respond(from, request.id, { outcome: "refused", code: "no-such-node", reason: refusal });
-      return;
-    }
     const target = this.#config.nodes.find((one) => one.name === node);
     const { cib, standing } = this.#router.kernel;
     const setsMaintenance = target !== undefined && name === "maintenance" && value !== null;
@@ -82,22 +86,32 @@ export class NodeRequests {
       this.respond(from, request.id, { outcome: "refused", code: "no-quorum", reason });
       return;
     }
-    this.#router.post({ part: "attributes", input: { type: "set", node, name, value, dampeningMs, byOther: true } });
+
+    this.#router.post({ part: "attributes", input: { type: "request", from, request } });
+    // With a node of an earlier release, the request has bypassed the owner, which may hold an update of its own.
     const owner = standing?.view.members.find(({ id }) => id === target?.id)?.id;
-    if (owner !== undefined && owner !== this.#config.self)
+    if (owner !== undefined && owner !== this.#config.self && standing?.coordinator === this.#config.self)
       this.#deps.send(owner, { type: "attribute", node, name, value, dampeningMs });
-    const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
-    const when = dampeningMs > 0 ? ` within ${dampeningMs} ms` : "";
-    this.respond(from, request.id, { outcome: "done", text: sanitizeMessage(`${what}${when}.`) });
   }
 
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
     if (to !== this.#config.self) this.#deps.send(to, { type: "request-answer", requestId, outcome });
     else if (this.#pending.delete(requestId)) this.#deps.emit({ type: "request-answer", requestId, outcome });
+    else this.#attributes.answer(requestId, outcome);
   }
 
-  /** A new coordinator does not know the pending requests, so they fail. */
-  setCoordinator(coordinator: NodeId): void {
+  deadlineMs(): number | undefined {
+    return this.#attributes.deadlineMs();
+  }
+
+  tick(nowMs: number): void {
+    this.#attributes.tick(nowMs);
+  }
+
+  /** A new coordinator does not know the pending requests, so they fail. Those for attributes are sent again. */
+  quorumChanged(standing: QuorumState): void {
+    const { coordinator } = standing;
+    if (standing.established) this.#attributes.viewEstablished(standing);
     if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== coordinator) {
       const reason =
         'The coordinator changed before it answered, so this may be done or still under way. Check "systole status" before you ask again.';

@@ -175,7 +175,7 @@ class ClusterNode implements NodeMachine {
   deadlineMs(): number | undefined {
     if (this.#isStopped) return undefined;
     const endingMs = earliest(this.#shutdown.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
-    return earliest(this.#router.deadlineMs(), this.#records.deadlineMs(), endingMs);
+    return earliest(this.#router.deadlineMs(), this.#records.deadlineMs(), this.#requests.deadlineMs(), endingMs);
   }
 
   step(input: NodeInput, nowMs: number): NodeEffect[] {
@@ -202,6 +202,7 @@ class ClusterNode implements NodeMachine {
       case "tick":
         this.#router.tick(this.#nowMs);
         this.#records.tick(this.#nowMs);
+        this.#requests.tick(this.#nowMs);
         break;
       case "view":
         this.#onView(input.view, input.detectedAfterMs);
@@ -218,7 +219,7 @@ class ClusterNode implements NodeMachine {
         this.#change(input.request);
         break;
       case "request":
-        this.#requests.submit(input.request);
+        this.#requests.submit(input.request, this.#nowMs);
         break;
       case "agent-request":
         this.#requestAgent(input.request);
@@ -380,7 +381,10 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
         break;
       case "attribute":
-        this.#router.post({ part: "attributes", input: { ...message, type: "set" } });
+        this.#router.post({ part: "attributes", input: { ...message, type: "set", from } });
+        break;
+      case "attribute-receipt":
+        this.#router.post({ part: "attributes", input: message });
         break;
       case "request":
         this.#requests.coordinate(from, message.request);
@@ -402,7 +406,7 @@ class ClusterNode implements NodeMachine {
       this.#report(quorumEvent(standing, this.#config.self, this.#config.nodes, (id) => this.#nameOf(id)));
       this.#router.post({ part: "fencer", input: { type: "established", coordinator, primary } });
     }
-    this.#requests.setCoordinator(standing.coordinator);
+    this.#requests.quorumChanged(standing);
   }
 
   // --- shutdown ---

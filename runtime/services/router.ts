@@ -11,6 +11,7 @@ import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
 import type { ArbiterMonitorEffect } from "./arbiter/monitor.ts";
 import type { AttributesEffect } from "./attributes/attributes.ts";
+import { ATTRIBUTE_FEATURE_LEVEL } from "./attributes/requests.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { COMPONENTS, type ComponentInput, type Requester, type RouterDeps } from "./component-inputs.ts";
 import { Components } from "./components.ts";
@@ -180,7 +181,9 @@ export class Router extends Components {
     for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
       this.post({ part, input: { type: "standing", standing: quorumState } });
     }
-    const coordinator = quorumState.established ? quorumState.coordinator : undefined;
+    const { established, view } = quorumState;
+    const member = established ? view.members.find(({ id }) => id === quorumState.coordinator) : undefined;
+    const coordinator = member && { id: member.id, givesReceipts: member.featureLevel >= ATTRIBUTE_FEATURE_LEVEL };
     this.#openGate(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
     if (coordinator !== undefined) this.post({ part: "executor", input: { type: "report-again" } });
@@ -319,7 +322,7 @@ export class Router extends Components {
 
   #fromAttributes(effect: AttributesEffect): void {
     if (effect.type === "send") this.#deps.send(effect.to, effect.message);
-    else this.#change("attributes", effect);
+    else this.#change("attributes", { ...effect, thisViewOnly: true });
   }
 
   #fromAlerts(effect: AlertsEffect): void {

@@ -1,7 +1,7 @@
 // Compare-and-swap on a resource's shared record, by optimistic concurrency.
 //
-// The comparison uses the local CIB, whose version is the change's base; on a conflict it is repeated with the newer CIB. This works with a coordinator of any
-// release. A mismatch is confirmed in the same way, by a no-op change.
+// The comparison uses the local CIB, whose version is the change's base; if the record has changed since, it is repeated with the newer CIB. A coordinator of an
+// earlier release refuses it after any change. A mismatch is confirmed in the same way, by a no-op change.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -107,6 +107,7 @@ export class SharedRecords {
       id: `${id}:${pending.attempts}`,
       edits: [sharedRecordEdit(cib, resource, matches ? value : present)],
       base: versionOf(cib),
+      tolerates: "all" as const,
       who: `agent on ${this.#deps.nodeName}`,
       why: `${baseId(resource)} updates its shared record`,
     };

@@ -7,7 +7,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
-import { onlyRecordsChangedSince } from "../cib/history.ts";
+import { readUndisturbedBase } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -66,10 +66,10 @@ export async function requireApproved(
   requireNoNewHarm(harms, harmsOf({ ...draft, ...planChange(draft.before, draft.after) }, risksOf(draft, goal)));
 }
 
-/** The cluster's own records may have changed. @throws SystoleError `stale` */
+/** Agents may have written since, and the cluster its own records. @throws SystoleError `stale` */
 export async function requireBase(connection: Connection, base: Base, { version, cib }: VersionedCib): Promise<void> {
   if (version.adminEpoch === base.adminEpoch && version.epoch === base.epoch) return;
-  if (await onlyRecordsChangedSince(connection, base, cib)) return;
+  if ((await readUndisturbedBase(connection, base, cib)) !== undefined) return;
   const text = `Not applied: the configuration has changed from version ${base.adminEpoch}.${base.epoch} to ${version.adminEpoch}.${version.epoch} meanwhile.`;
   throw refused("stale", text);
 }

@@ -10,6 +10,7 @@ import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
@@ -21,6 +22,8 @@ import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
 const STALE_ATTEMPTS = 20;
+/** After this many lost races, only the elements that a change writes must be unchanged, so that a writer in a tight loop cannot starve it. */
+const SERIAL_ATTEMPTS = 3;
 const MAX_BACKOFF_MS = 500;
 
 /** Validates a change before it is sent. Returns warnings, and throws on errors. */
@@ -35,7 +38,7 @@ export interface ChangeSpec {
   readonly prepare?: (options: ApplyOptions, applyStep: (step: Change) => Promise<Applied>) => Promise<void>;
   /** The change that `prepare` applies, so that `review` can show what it interrupts. */
   readonly step?: Change;
-  /** Ties the change to this CIB: after another change it fails with `stale` instead of being recomputed. */
+  /** Ties the change to this CIB: after another operator's change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
   /** Known before the change is computed. */
   readonly warnings?: readonly string[];
@@ -113,7 +116,7 @@ export class Change {
 
   /**
    * Like `apply`, but only as it was reviewed.
-   * @throws SystoleError `stale` after another change of the configuration, or if it would now do more harm
+   * @throws SystoleError `stale` after another operator's change of the configuration, or if it would now do more harm
    */
   async applyApproved(approval: Approval, options: ApplyOptions = {}): Promise<Applied> {
     const { requireApproved, withStepNote } = await import("./approval.ts");
@@ -131,7 +134,7 @@ export class Change {
     });
   }
 
-  /** The coordinator accepts a draft only on its own base, so what `check` has seen cannot change before the commit. */
+  /** The coordinator refuses a draft after another operator's change, so what `check` has seen holds at the commit. */
   async #commit(options: ApplyOptions, check?: (draft: Draft) => Promise<void>): Promise<Applied> {
     const { base, goal, force } = this.#spec;
     const confirm = this.#confirmer(options);
@@ -144,8 +147,9 @@ export class Change {
       const cib = confirm === undefined && base === undefined ? draft.before : (await queryCib(this.#session)).cib;
       const edited = cib === draft.before ? ({ ok: true, cib: draft.after } as const) : applyEdits(cib, draft.edits);
       if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
+      const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
       const outcome = edited.ok
-        ? await commit(this.#session, draft, { reason: options.reason, force })
+        ? await commit(this.#session, draft, { reason: options.reason, force, tolerates })
         : ({ outcome: "refused", code: "stale", reason: edited.reason } as const);
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";
@@ -161,6 +165,8 @@ export class Change {
       this.#spec.base === undefined ? { ...draft, cib: draft.before } : await queryCib(this.#session);
     const isCurrent = version.adminEpoch === draft.version.adminEpoch && version.epoch === draft.version.epoch;
     if (isCurrent || differsOnlyInRecords(draft.before, cib)) return this.#applied(draft, version);
+    if ((await readUndisturbedBase(this.#session, draft.version, cib)) !== undefined)
+      return this.#applied(draft, version);
     throw commitError({
       outcome: "refused",
       code: "stale",

@@ -3,18 +3,21 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import type { ChangeOutcome, CibEdit, CibVersion } from "../../kernel/messages.ts";
+import { requestForLevel } from "../../kernel/cib/precondition.ts";
+import { rebase } from "../../kernel/cib/rebase.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
 import type { ApiParams } from "../../protocol/control/schema.ts";
+import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { watch } from "../watch.ts";
 import type { Draft } from "./types.ts";
 
 /** A new view may have to form before the cluster can decide. */
 const CHANGE_TIMEOUT_MS = 60_000;
-/** How often a change is sent again because only the cluster's own records have changed. */
+/** How often a change is sent again because only agents or the cluster itself have written. */
 const REBASE_ATTEMPTS = 20;
 /** The coordinator may refuse because of a version that this node commits only moments later. */
 const CATCH_UP_TIMEOUT_MS = 2_000;
@@ -26,24 +29,48 @@ const UNKNOWN_PAUSE_MS = 500;
 /** Refusals by a node that cannot reach a coordinator. They say nothing about earlier attempts (`ChangeOutcome`). */
 const LOCAL_REFUSALS: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
-/** The cluster's own records change at any time, so they do not make a draft stale. */
+export interface CommitOptions {
+  readonly reason: string | undefined;
+  readonly force: boolean | undefined;
+  readonly tolerates: NonNullable<ChangeRequest["tolerates"]>;
+}
+
+/** Agents and the cluster's own records change the configuration at any time, so they do not make a draft stale. */
 export async function commit(
   session: Session,
-  { edits, summary, before, version }: Draft,
-  { reason, force = false }: { readonly reason: string | undefined; readonly force: boolean | undefined },
+  draft: Draft,
+  { reason, force = false, tolerates }: CommitOptions,
 ): Promise<ChangeOutcome> {
-  const text = reason === undefined ? summary : `${reason} (${summary})`;
+  const text = reason === undefined ? draft.summary : `${reason} (${draft.summary})`;
   const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
-  let base = { cib: before, version };
+
+  let { edits, version: base } = draft;
   for (let attempt = 1; ; attempt += 1) {
-    const rebased = edits.map((edit) => (attempt === 1 ? edit : withRecordsOf(base.cib, edit)));
-    const change = { id: randomUUID(), edits: rebased, base: base.version, who: session.who, why };
+    const request = { id: randomUUID(), edits, base, tolerates, who: session.who, why };
+    const change = requestForLevel(request, session.hello.featureLevel ?? 0);
     const outcome = await send(session, changeParams(session.hello, change, force));
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
-    const next = await cibAfter(session, base.version);
-    if (next === undefined || !differsOnlyInRecords(before, next.cib)) return outcome;
-    base = next;
+
+    const next = await cibAfter(session, base);
+    const rebased = next && (await rebasedEdits(session, draft, next.cib));
+    if (next === undefined || rebased === undefined) return outcome;
+    [edits, base] = [rebased, next.version];
   }
+}
+
+/** The draft's edits for a later CIB; undefined if an operator has changed that, or an agent an element that the draft writes. */
+async function rebasedEdits(
+  session: Session,
+  { edits, before, after, version }: Draft,
+  head: Element,
+): Promise<readonly CibEdit[] | undefined> {
+  if (differsOnlyInRecords(before, head)) return edits.map((edit) => withRecordsOf(head, edit));
+
+  const rebased = rebase({ base: before, wanted: after, head }, edits);
+  if ("conflict" in rebased || (await readUndisturbedBase(session, version, head)) === undefined) return undefined;
+  return edits.map((edit) =>
+    edit.edit === "replace-configuration" ? { ...edit, element: rebased.configuration } : edit,
+  );
 }
 
 /** A coordinator of an older release would accept the outdated records in a whole configuration. */

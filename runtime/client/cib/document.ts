@@ -2,6 +2,8 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { formatVersion, versionOf, withToolFeatureSet, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { plan } from "../../model/edits/plan.ts";
@@ -16,7 +18,7 @@ import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { watch } from "../watch.ts";
-import { onlyRecordsChangedSince } from "./history.ts";
+import { withLaterAgentWrites } from "./outdated.ts";
 
 /** The view is judged again within moments. If it takes longer, something else is missing. */
 const RECOVERY_TIMEOUT_MS = 2_000;
@@ -53,31 +55,41 @@ export async function replaceConfiguration(
   document: Element,
   { source, force = false }: ReplaceOptions,
 ): Promise<Change> {
-  const wanted = childNamed(document, "configuration");
-  if (wanted === undefined) throw refused("invalid", "There is no <configuration> to apply.");
+  if (childNamed(document, "configuration") === undefined)
+    throw refused("invalid", "There is no <configuration> to apply.");
   const { version, cib } = await queryCib(session);
   const running = childNamed(cib, "configuration");
+
+  // An empty cluster may take over the configuration of another one.
+  const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;
+  const origin = force || isEmpty || document.attributes["epoch"] === undefined ? version : versionOf(document);
+  const current = isSameConfiguration(origin, version)
+    ? { cib: document, kept: [] }
+    : await withLaterAgentWrites(session, document, cib);
+  const wanted = configurationOf(current?.cib ?? document);
+
   const safe = keepSafetyState(withChildren(cib, [wanted]), cib);
   const { cib: guarded, kept: fences } = keepDrbdFences(safe.cib, cib);
   const kept = [...safe.kept, ...fences];
   const element = childNamed(guarded, "configuration") ?? wanted;
   const changes = running === undefined ? [] : diffElements(running, element);
   refuseRedacted(changes, source);
-  // An empty cluster may take over the configuration of another one.
-  const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;
-  const origin = force || isEmpty || document.attributes["epoch"] === undefined ? version : versionOf(document);
+
   return new Change(session, {
     base: { version, cib },
     edit: () => plan(changes.length === 0 ? [] : [{ edit: "replace-configuration", element }], `cib apply ${source}`),
     check: async () => {
-      const isCurrent = origin.adminEpoch === version.adminEpoch && origin.epoch === version.epoch;
-      if (!isCurrent && !(await onlyRecordsChangedSince(session, origin, cib))) throw staleError(origin, version);
+      if (current === undefined) throw staleError(origin, version);
       return refuseUnusable(session, element, running, { force });
     },
-    warnings: kept.length === 0 ? [] : [`Kept as they are, because the cluster maintains them: ${kept.join(", ")}.`],
+    warnings: [...keptWarning("the cluster maintains", kept), ...keptWarning("agents write", current?.kept ?? [])],
     force,
     forceRemoval: force,
   });
+}
+
+function keptWarning(writer: string, names: readonly string[]): string[] {
+  return names.length === 0 ? [] : [`Kept as they are, because ${writer} them: ${names.join(", ")}.`];
 }
 
 function staleError(base: CibVersion, running: CibVersion): SystoleError {

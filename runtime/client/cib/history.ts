@@ -1,7 +1,10 @@
 // Reads the history of the configuration.
 
+import { isByAgent } from "../../kernel/cib/authors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
+import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
+import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
+import { versionOf } from "../../kernel/cib/version.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -12,8 +15,8 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 export type HistoryEntry = ApiResult<"cib-history">["changes"][number];
 
 /** The last changes, the newest last. */
-export async function readHistory(connection: Connection, limit = HISTORY_CHANGES): Promise<readonly HistoryEntry[]> {
-  const params = { limit: Math.min(limit, HISTORY_CHANGES) };
+export async function readHistory(connection: Connection, limit = HISTORY_ENTRIES): Promise<readonly HistoryEntry[]> {
+  const params = { limit: Math.min(limit, HISTORY_ENTRIES) };
   return (await connection.call("cib-history", params, { timeoutMs: QUERY_TIMEOUT_MS })).changes;
 }
 
@@ -22,20 +25,45 @@ export async function readDocument(connection: Connection, number: number): Prom
   return (await connection.call("cib-document", { number }, { timeoutMs: QUERY_TIMEOUT_MS })).element;
 }
 
-/** The CIB as it was at an earlier version; undefined where the history does not reach back to it. */
+/** The CIB as it was at an earlier version; undefined where the history does not have it. */
 export async function readDocumentOfVersion(connection: Connection, base: Base): Promise<Element | undefined> {
-  const changes = await readHistory(connection);
-  const next = changes.find(
-    ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
-  );
-  // A change that was too large for the history hides the versions before it.
-  return next && (await readDocument(connection, next.number - 1).catch(() => undefined));
+  const { document } = await readSince(connection, base);
+  return document && isSameConfiguration(base, versionOf(document)) ? document : undefined;
 }
 
-/** Whether nothing but the cluster's own records has changed since that version. False where the history does not reach back to it. */
-export async function onlyRecordsChangedSince(connection: Connection, base: Base, now: Element): Promise<boolean> {
-  const then = await readDocumentOfVersion(connection, base);
-  return then !== undefined && differsOnlyInRecords(then, now);
+/** The changes after a version, and the CIB before them. That is older than the version if agents' changes around it were folded. */
+async function readSince(connection: Connection, base: Base) {
+  const later = (await readHistory(connection)).filter(({ version }) => version.epoch > base.epoch);
+  // A change that was too large for the history hides the versions before it.
+  const found = later[0] && (await readDocument(connection, later[0].number - 1).catch(() => undefined));
+  const version = found && versionOf(found);
+  return {
+    later,
+    document: version?.adminEpoch === base.adminEpoch && version.epoch <= base.epoch ? found : undefined,
+  };
+}
+
+/**
+ * The CIB at an earlier version (see `readSince`), if no operator has changed it since: there are only changes of agents, and of the cluster's own records.
+ * Undefined otherwise, and where the history does not reach back to it.
+ */
+export async function readUndisturbedBase(
+  connection: Connection,
+  base: Base,
+  now: Element,
+): Promise<Element | undefined> {
+  const { adminEpoch, epoch } = versionOf(now);
+  const { later, document } = await readSince(connection, base);
+  if (document === undefined || adminEpoch !== base.adminEpoch) return undefined;
+  if (isSameConfiguration(base, versionOf(document)) && differsOnlyInRecords(document, now)) return document;
+
+  const changes = later.filter(({ version }) => version.epoch <= epoch);
+  if (changes.at(-1)?.version.epoch !== epoch) return undefined;
+  for (const { number } of changes.filter((change) => !isByAgent(change))) {
+    const [before, after] = [await readDocument(connection, number - 1), await readDocument(connection, number)];
+    if (!differsOnlyInRecords(before, after)) return undefined;
+  }
+  return document;
 }
 
 /** A history entry, with the CIB before and after it. */

@@ -31,6 +31,8 @@ export interface StoppingNode {
   readonly node: string;
   /** The unmanaged resources that keep running. */
   readonly leftRunning: readonly string[];
+  /** Waits until the other nodes know of the stop, so that the next stop counts this node as gone. False if that is not seen within seconds. */
+  announced(): Promise<boolean>;
   /** Waits until the node's process has exited, and returns a sentence that says so. */
   settled(options?: WaitOptions): Promise<string>;
 }
@@ -46,6 +48,10 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   return {
     node,
     leftRunning: kept,
+    async announced() {
+      const report = await awaitAnnouncement(session);
+      return report === undefined || isAnnounced(report);
+    },
     async settled(waitOptions) {
       // The scheduler is large.
       const { awaitGoal } = await import("../wait/await-goal.ts");
@@ -77,7 +83,7 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
   const report = await reportIfAvailable(session);
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
   await announce(session, "true");
-  if (report?.standing?.quorate && !force) quorumWarnings = (await recheckQuorum(session)) ?? quorumWarnings;
+  quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && mayRebalance(cib))
@@ -99,20 +105,36 @@ function isAnnounced(report: StatusReport): boolean {
   return stoppingNodes(report).some(({ id }) => id === report.node.id);
 }
 
-/** Announcements are written in one order, so of two nodes that stop at once, at least one sees the other's here. */
-async function recheckQuorum(session: Session): Promise<readonly string[] | undefined> {
+/** The first report with the announcement, or the last one before the timeout. Undefined if the node no longer answers. */
+async function awaitAnnouncement(session: Session): Promise<StatusReport | undefined> {
   let report: StatusReport | undefined;
   for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS })) {
     report = await reportIfAvailable(session);
     if (report === undefined || isAnnounced(report)) break;
   }
+  return report;
+}
+
+/**
+ * Waits until the CIB shows the announcement, because the node would otherwise stop its services: an earlier release answers before the commit.
+ * Announcements are written in one order, so of two nodes that stop at once, at least one sees the other's in its check of the quorum.
+ */
+async function confirmAnnouncement(session: Session, checksQuorum: boolean): Promise<readonly string[] | undefined> {
+  const report = await awaitAnnouncement(session);
+  if (report === undefined) return undefined;
+
   try {
-    return report && (await checkQuorumLoss(session, report, false));
+    if (!isAnnounced(report))
+      throw refused(
+        "timeout",
+        "Not stopped: the cluster has not recorded that the services are to keep running. Try again.",
+      );
+    return checksQuorum ? await checkQuorumLoss(session, report, false) : undefined;
   } catch (error) {
     if (!(error instanceof SystoleError) || (await withdraw(session))) throw error;
     const { node } = session.hello;
     const remedy = `${node} may still be in maintenance. Run "systole attribute delete ${node} maintenance --transient".`;
-    throw refused("quorum-loss", error.message, [...error.details, remedy]);
+    throw refused(error.code, error.message, [...error.details, remedy]);
   }
 }
 

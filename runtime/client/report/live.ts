@@ -1,7 +1,7 @@
 // Collects a report from a running cluster. The connection is made read-only first, so the node redacts every response.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
+import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
@@ -20,7 +20,7 @@ export async function collectFromCluster(client: Connection, time: ReportTime): 
   const [status, { nodes }, { changes }, health, past] = await Promise.all([
     client.call("status", {}, wait),
     client.call("accounts", {}, wait),
-    client.call("cib-history", { limit: HISTORY_CHANGES }, wait),
+    client.call("cib-history", { limit: HISTORY_ENTRIES }, wait),
     client.call("checkup", {}, wait),
     eventsOf(client, time),
   ]);

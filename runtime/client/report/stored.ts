@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
-import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
+import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
@@ -43,7 +43,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   secrets.track({ cib, stored });
   const redactor = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
   const clean = await redactor.historyRedactor(cib);
-  const history = historyOf({ stored, cib }, HISTORY_CHANGES).map((one) => ({ ...one, why: clean(one.why) }));
+  const history = historyOf({ stored, cib }, HISTORY_ENTRIES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {
     try {
       return await redactor.redactCib(documentAt({ stored, cib }, number).element);

@@ -1,6 +1,9 @@
 // Configuration change history with reverse patches. It is derived deterministically from the log and included in snapshots, so all nodes have the same.
+//
+// Agents may write with every monitor. So their changes do not count towards the limit, and older ones that follow each other are folded into one entry.
 
-import type { CibChange, LogEntry, PastChange } from "../messages.ts";
+import type { CibChange, LogEntry, PastChange, Patchset } from "../messages.ts";
+import { AGENTS, isByAgent } from "./authors.ts";
 import type { Element } from "./element.ts";
 import { applyPatchset, makePatchset } from "./patchset.ts";
 
@@ -11,17 +14,26 @@ export const HISTORY_CHARACTERS = 6_000_000;
 export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
 /** Evict in batches, to do it rarely. */
 const EVICTION_BATCH = 50;
+/** The newest entries are not folded, because requests and files may be based on them. */
+const UNFOLDED_ENTRIES = 1000;
+/** Folding begins when it could save this many entries. */
+const MAX_FOLDABLE = 1500;
+/** Each other change may stand between two entries of agents. */
+export const HISTORY_ENTRIES = 2 * HISTORY_CHANGES + 1 + MAX_FOLDABLE;
 
 /** Shared between the kernel's history and the store's. */
 const cache = new WeakMap<LogEntry, PastChange>();
 
 export class History {
-  readonly #changes: PastChange[];
+  #changes: PastChange[] = [];
   #characters = 0;
+  /** The changes that are not by agents. */
+  #counted = 0;
+  /** The changes of agents that follow another one. */
+  #foldable = 0;
 
   constructor(changes: readonly PastChange[]) {
-    this.#changes = [...changes];
-    for (const { characters } of changes) this.#characters += characters;
+    this.#replace(changes);
   }
 
   /** Oldest first. */
@@ -33,31 +45,97 @@ export class History {
   add(entry: LogEntry, before: Element, after: Element): void {
     const change = cache.get(entry) ?? pastChange(entry, before, after);
     cache.set(entry, change);
-    const all = this.#changes;
-    all.push(change);
-    this.#characters += change.characters;
-    if (all.length <= HISTORY_CHANGES && this.#characters <= HISTORY_CHARACTERS) return;
-    let evicted = 0;
-    for (; evicted < all.length - 1; evicted += 1) {
-      if (evicted >= EVICTION_BATCH && this.#characters <= HISTORY_CHARACTERS) break;
-      this.#characters -= all[evicted]?.characters ?? 0;
+    this.#push(change);
+
+    if (this.#foldable > MAX_FOLDABLE) this.#replace(folded(this.#changes, after, UNFOLDED_ENTRIES));
+    if (this.#foldable > 0 && this.#characters > HISTORY_CHARACTERS) this.#replace(folded(this.#changes, after, 0));
+    if (this.#counted > HISTORY_CHANGES || this.#characters > HISTORY_CHARACTERS) this.#evict();
+  }
+
+  #evict(): void {
+    let [characters, counted, evicted] = [this.#characters, this.#counted, 0];
+    for (const change of this.#changes.slice(0, -1)) {
+      if (evicted >= EVICTION_BATCH && characters <= HISTORY_CHARACTERS && counted <= HISTORY_CHANGES) break;
+      characters -= change.characters;
+      if (!isByAgent(change)) counted -= 1;
+      evicted += 1;
     }
-    all.splice(0, evicted);
+    this.#replace(this.#changes.slice(evicted));
+  }
+
+  #replace(changes: readonly PastChange[]): void {
+    this.#changes = [];
+    [this.#characters, this.#counted, this.#foldable] = [0, 0, 0];
+    for (const change of changes) this.#push(change);
+  }
+
+  #push(change: PastChange): void {
+    if (!isByAgent(change)) this.#counted += 1;
+    else if (isFoldable(this.#changes.at(-1), change)) this.#foldable += 1;
+    this.#characters += change.characters;
+    this.#changes.push(change);
   }
 }
 
-function pastChange(entry: LogEntry, before: Element, after: Element): PastChange {
-  const { index, who, why, epochMs, patchset } = entry;
+function isFoldable(previous: PastChange | undefined, change: PastChange): boolean {
+  return previous !== undefined && isByAgent(previous) && isByAgent(change);
+}
+
+/** Replaces each run of agents' changes by one entry with the number of its last one, except among the `kept` newest. `document` follows all changes. */
+function folded(changes: readonly PastChange[], document: Element, kept: number): PastChange[] {
+  const runs: PastChange[][] = [];
+  changes.forEach((change, at) => {
+    const run = runs.at(-1);
+    if (run !== undefined && at < changes.length - kept && isFoldable(run[0], change)) run.push(change);
+    else runs.push([change]);
+  });
+
+  const oldest = runs.findIndex((run) => run.length > 1);
+  let after: Element | undefined = document;
+  for (let at = runs.length - 1; oldest >= 0 && at >= oldest; at -= 1) {
+    const run = runs[at] ?? [];
+    const before: Element | undefined = run.reduceRight(reverted, after);
+    const last = run.at(-1);
+    if (last !== undefined && run.length > 1) runs[at] = [foldedChange(last, before, after)];
+    after = before;
+  }
+  return runs.flat();
+}
+
+/** Undefined before a change without a patch. */
+function reverted(after: Element | undefined, { patch }: PastChange): Element | undefined {
+  const patched = after && patch && applyPatchset(after, patch.back);
+  return patched?.ok ? patched.cib : undefined;
+}
+
+function foldedChange(last: PastChange, before: Element | undefined, after: Element | undefined): PastChange {
+  const { number, version, epochMs, changes } = last;
+  const summary = { number, version, who: AGENTS, why: "all changes of agents since the previous entry", epochMs };
+  if (before !== undefined && after !== undefined)
+    return withPatch(summary, makePatchset(before, after), before, after);
+  return { ...summary, changes, characters: summary.who.length + summary.why.length };
+}
+
+function pastChange({ index, who, why, epochMs, patchset }: LogEntry, before: Element, after: Element): PastChange {
+  return withPatch({ number: index, version: patchset.target, who, why, epochMs }, patchset, before, after);
+}
+
+function withPatch(
+  summary: Omit<PastChange, "changes" | "characters" | "patch">,
+  forth: Patchset,
+  before: Element,
+  after: Element,
+): PastChange {
   const back = makePatchset(after, before);
   // The version bump of the root does not count.
   const changes = Math.max(
     1,
-    patchset.changes.filter(({ path, operation }) => path.length > 0 || operation !== "modify").length,
+    forth.changes.filter(({ path, operation }) => path.length > 0 || operation !== "modify").length,
   );
-  const summary = { number: index, version: patchset.target, who, why, epochMs, changes };
-  const characters = lengthOf(patchset.changes) + lengthOf(back.changes) + who.length + why.length;
-  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...summary, characters: who.length + why.length };
-  return { ...summary, characters, patch: { forth: patchset, back } };
+  const texts = summary.who.length + summary.why.length;
+  const characters = lengthOf(forth.changes) + lengthOf(back.changes) + texts;
+  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...summary, changes, characters: texts };
+  return { ...summary, changes, characters, patch: { forth, back } };
 }
 
 /** Approximate serialized size. */
@@ -81,7 +159,7 @@ function elementLength(element: Element): number {
   return length;
 }
 
-/** Reconstructs the durable document after change `number` by applying reverse patches. */
+/** Reconstructs the durable document after change `number` by applying reverse patches. Within a folded entry, it is the one before that entry. */
 export function documentAfter(
   document: Element,
   history: readonly PastChange[],

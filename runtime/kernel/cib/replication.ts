@@ -24,13 +24,14 @@ import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { type Append, AppendBatcher } from "./batcher.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
-import { applyEdits, isStatusEdit } from "./edits.ts";
+import { isStatusEdit } from "./edits.ts";
 import { childNamed, type Element, withAttributes } from "./element.ts";
 import type { DurableLog, LogWrite } from "./log.ts";
 import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
+import { applyRequest } from "./precondition.ts";
 import { recordCompleted } from "./recent-requests.ts";
 import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
-import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
+import { durableDocument, formatLastWritten, statusOf, versionOf, withVersion } from "./version.ts";
 
 /** More are refused with the code "busy". */
 const MAX_PENDING_ENTRIES = 4096;
@@ -221,17 +222,6 @@ export class Replication {
     return true;
   }
 
-  #staleBase(request: ChangeRequest): string | undefined {
-    const { base } = request;
-    if (base === undefined) return undefined;
-    const version = versionOf(this.#head);
-    if (base.adminEpoch === version.adminEpoch && base.epoch === version.epoch) return undefined;
-    return (
-      `The configuration has changed since: the change was made for version ${base.adminEpoch}.${base.epoch}, now it is ` +
-      `${formatVersion(version)}. Review the current configuration and make the change again.`
-    );
-  }
-
   /** Applies and validates a request. `edited` is `previous` itself for a no-op. */
   #evaluate(
     previous: Element,
@@ -248,10 +238,8 @@ export class Replication {
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
       return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are already pending. Try again later.` };
     }
-    const edited = applyEdits(previous, request.edits);
+    const edited = applyRequest(previous, request, { log: this.#deps.log, uncommitted: this.#pending });
     if (!edited.ok) return { code: edited.code, text: edited.reason };
-    const stale = this.#staleBase(request);
-    if (stale !== undefined) return { code: "stale", text: stale };
     const next = this.#deps.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
     if ("code" in next) return next;
     const changes = diffElements(previous, next);

@@ -1,10 +1,16 @@
 // Evaluates the values `value++` and `value+=N`, which add to the current value of an attribute.
 
-import { clampScore, parseScore } from "../../model/values/score.ts";
+import { parseScore } from "../../model/values/score.ts";
+import { incremented } from "../../services/attributes/edits.ts";
 
-/** Any other value is returned as it is. A current value that is no score counts as 0. */
-export function expandIncrement(value: string, current: string | undefined): string {
+/** Undefined for any other value. */
+export function incrementOf(value: string): number | undefined {
   const match = /^value\+(?:\+$|=(.*))/s.exec(value);
-  if (match === null) return value;
-  return `${clampScore((parseScore(current ?? "0") ?? 0) + (parseScore(match[1] ?? "1") ?? 0))}`;
+  return match === null ? undefined : (parseScore(match[1] ?? "1") ?? 0);
+}
+
+/** Any other value is returned as it is. */
+export function expandIncrement(value: string, current: string | undefined): string {
+  const increment = incrementOf(value);
+  return increment === undefined ? value : incremented(current, increment);
 }

@@ -6,7 +6,7 @@ import type { AnyNode } from "../../model/edits/plan.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
-import { expandIncrement } from "./increment.ts";
+import { expandIncrement, incrementOf } from "./increment.ts";
 import { requireNode } from "./pairs.ts";
 
 /** A commit takes milliseconds. The pauses double, and add up to 16 s, which allows for a new coordinator. */
@@ -27,7 +27,7 @@ export function readTransient(cib: Element, local: LocalNode, node: AnyNode, nam
   return pending === undefined ? transientAttribute(cib, node.id, name) : (pending ?? undefined);
 }
 
-/** An operator's undampened write is in the CIB on return, so that the next command of a script sees it. */
+/** An operator's undampened write is in the CIB on return, also where a node of an earlier release has answered before the commit. */
 export async function writeTransient(context: ToolContext, write: TransientWrite): Promise<void> {
   const { name, dampeningMs } = write;
   const [local, cib] = [await context.localNode(), await context.cib.read()];
@@ -35,9 +35,9 @@ export async function writeTransient(context: ToolContext, write: TransientWrite
   const before = readTransient(cib, local, node, name);
   const value = write.value === null ? null : expandIncrement(write.value, before);
   const isAgent = context.resource !== undefined;
-  // Agents repeat their values with each monitor. An operator's repetition may have to cancel a dampened write.
-  if (isAgent && value === (before ?? null)) return;
-  await local.setAttribute(node.name, name, value, dampeningMs);
+  // Agents repeat their values with each monitor. A repetition for another node, or by an operator, may have to cancel a pending write.
+  if (isAgent && node.name === local.name && value === (before ?? null)) return;
+  await local.setAttribute(node.name, name, value, dampeningMs, incrementOf(write.value ?? ""));
   if (isAgent || dampeningMs > 0 || !local.quorate) return;
   const committed = transientAttribute(cib, node.id, name);
   for (let pauseMs = FIRST_PAUSE_MS; pauseMs <= LAST_PAUSE_MS; pauseMs *= 2) {

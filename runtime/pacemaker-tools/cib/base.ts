@@ -9,7 +9,7 @@ import { compareVersions, formatLastWritten, formatVersion, versionOf } from "..
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { keepAgentValues } from "./agent-values.ts";
+import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { callFailed } from "./failures.ts";
 import { requireVersion } from "./patch.ts";
 import { withoutRecords } from "./presentation.ts";

@@ -6,15 +6,16 @@ import { refuseRedacted } from "../../client/change/agent-check.ts";
 import { Change } from "../../client/change/change.ts";
 import { checkVetoes } from "../../client/change/veto.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { statusOf, versionOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { type EditPlan, plan } from "../../model/edits/plan.ts";
+import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { changesOnlyDrbdFences, keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { type KeptState, recordName, safetyChanges } from "../../model/records/safety-state.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
-import { keepAgentValues } from "./agent-values.ts";
 import { checkOutdated, epochsOf, findBase, refuseUnseenDeletions } from "./base.ts";
 import { callFailed } from "./failures.ts";
 import {
@@ -68,8 +69,6 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   for (const { node: target, name, value } of last?.attributes ?? []) await node.setAttribute(target, name, value, 0);
   for (const text of [...notes, ...warnings, ...deferred]) warn(text);
 }
-
-const configurationOf = (cib: Element): Element => childNamed(cib, "configuration") ?? element("configuration");
 
 function compute(stored: Element, facts: Facts): Computed {
   const { request, clusterName } = facts;

@@ -143,7 +143,8 @@ export const API = {
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change that adds or alters
    * a resource, fence device or alert so that it cannot run is refused, unless `force` is true. `force` needs `checksChanges` in the hello. It
-   * defaults to true for a client that states no feature level.
+   * defaults to true for a client that states no feature level. With `base`, it is refused as `stale` after any other change, except those that it `tolerates`
+   * (feature level 6) if they touch other elements: the changes of agents, or those of all writers.
    */
   "cib-change": {
     params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
@@ -170,7 +171,7 @@ export const API = {
     ),
     result: Type.Object({ code: count, out: Type.String(), err: Type.String() }, closed),
   },
-  /** Asks the coordinator to fence a node, clean up a resource or set a node attribute. */
+  /** Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening is committed before the response. `increment` (feature level 6) adds to its value atomically. */
   request: {
     params: Type.Object({ request: serviceRequestSchema }, closed),
     result: requestOutcomeSchema,

@@ -123,6 +123,7 @@ export const changeRequestSchema = Type.Object(
     id,
     edits: Type.Array(editSchema, { maxItems: MESSAGE_LIMITS.editsOfRequest }),
     base: Type.Optional(versionSchema),
+    tolerates: Type.Optional(Type.Union([Type.Literal("agents"), Type.Literal("all")])),
     who: text,
     why: text,
   },

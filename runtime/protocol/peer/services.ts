@@ -3,6 +3,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { INFINITY } from "../../model/values/score.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { MAX_FENCE_HISTORY } from "../../services/fencer/records.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
@@ -174,6 +175,7 @@ export const serviceRequestSchema = Type.Union([
       name: id,
       value: attributeValue,
       dampeningMs: milliseconds,
+      increment: Type.Optional(Type.Integer({ minimum: -INFINITY, maximum: INFINITY })),
       who: text,
     },
     closed,
@@ -236,7 +238,24 @@ export const serviceMessageSchemas = [
     closed,
   ),
   Type.Object(
-    { type: Type.Literal("attribute"), node: id, name: cibName, value: attributeValue, dampeningMs: milliseconds },
+    {
+      type: Type.Literal("attribute"),
+      node: id,
+      name: cibName,
+      value: attributeValue,
+      dampeningMs: milliseconds,
+      receipt: Type.Optional(count),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      type: Type.Literal("attribute-receipt"),
+      node: id,
+      name: id,
+      receipt: count,
+      refusal: Type.Optional(Type.Object({ code: id, reason: text }, closed)),
+    },
     closed,
   ),
   Type.Object(

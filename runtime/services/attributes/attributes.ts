@@ -1,77 +1,89 @@
-// Transient node attributes, like Pacemaker's attribute manager. Updates go to the coordinator, which writes them to the status section.
+// Transient node attributes, like Pacemaker's attribute manager. A node holds each update until it is committed (updates.ts), and the coordinator writes it to
+// the status section.
 //
 // With dampening, the first change starts a timer, and then the values of all nodes are written together: a network failure changes the same attribute
-// everywhere, and should cause one transition. A node resends its own updates to each new coordinator until they are in the CIB or superseded (database agents
-// set the promotion scores of other nodes).
+// everywhere, and should cause one transition.
 
+import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { ServiceMessage } from "../messages.ts";
-import { attributeEdit, nodeState, transientAttribute } from "./edits.ts";
+import type { RequestOutcome, ServiceMessage } from "../messages.ts";
+import { attributeEdit, incremented, nodeState, transientAttribute } from "./edits.ts";
+import type { AttributeRequest } from "./requests.ts";
+import { type Coordinator, HeldUpdates, type Receipt, type Update } from "./updates.ts";
 
 export const MAX_WAITING_ATTRIBUTES = 4096;
 /** Retry delay while a node has no <node_state> yet. */
 export const NODE_STATE_RETRY_MS = 1000;
-/** For a write whose outcome is unknown. */
-export const MAX_WRITE_ATTEMPTS = 5;
 
-export interface AttributesConfig {
+export interface AttributesConfig extends BugInjection {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
 }
 
+type SentUpdate = Update & { readonly from: NodeId; readonly receipt?: number };
+
 export type AttributesInput =
   | Tick
   /** Sets an attribute of this node; null removes it. */
   | { readonly type: "own"; readonly name: string; readonly value: string | null; readonly dampeningMs: number }
-  /** An update for the coordinator to write. On another node, it only supersedes that node's own pending update. */
-  | {
-      readonly type: "set";
-      /** Not from the attribute's own node. */
-      readonly byOther?: boolean;
-      readonly node: string;
-      readonly name: string;
-      readonly value: string | null;
-      readonly dampeningMs: number;
-    }
+  /** Without dampening, it is answered once it is committed. */
+  | { readonly type: "request"; readonly from: NodeId; readonly request: AttributeRequest }
+  /** An update for the coordinator to write. On another node, it only supersedes the update that is held there. */
+  | (SentUpdate & { readonly type: "set" })
+  | Receipt
   | { readonly type: "cib"; readonly cib: Element }
   /** Undefined while no view is established. */
-  | { readonly type: "coordinator"; readonly coordinator: NodeId | undefined }
+  | { readonly type: "coordinator"; readonly coordinator: Coordinator | undefined }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
 
 export type AttributesEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
+  /** Valid in this view only. */
   | { readonly type: "change"; readonly request: ChangeRequest };
 
-interface PendingUpdate {
+interface WaitingValue {
+  readonly node: string;
+  readonly name: string;
+  readonly value: string | null;
+  /** The last receipt that each node has asked for. */
+  readonly receipts: Map<NodeId, number>;
+}
+
+interface WaitingAttribute {
   /** By node name. */
-  readonly values: Map<string, string | null>;
+  readonly values: Map<string, WaitingValue>;
   dueMs: number;
 }
 
+const BUSY = { code: "busy", reason: "Too many updates of attributes are pending. Try again later." };
+
 export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   readonly #config: AttributesConfig;
-  /** This node's updates that are not in the CIB yet. */
-  readonly #own = new Map<string, { readonly value: string | null; readonly dampeningMs: number }>();
-  /** By attribute name. */
-  readonly #waiting = new Map<string, PendingUpdate>();
-  readonly #writes = new Map<string, { readonly request: ChangeRequest; attempts: number }>();
-  #coordinator: NodeId | undefined;
+  readonly #held: HeldUpdates;
+  /** On the coordinator, by attribute name. */
+  readonly #waiting = new Map<string, WaitingAttribute>();
+  /** One at a time, because each depends on the committed state. */
+  #pendingWrite: { readonly request: ChangeRequest; readonly values: readonly WaitingValue[] } | undefined;
+  #isCoordinator = false;
   #cib: Element | undefined;
   #writeCount = 0;
   #effects: AttributesEffect[] = [];
 
   constructor(config: AttributesConfig) {
     this.#config = config;
+    this.#held = new HeldUpdates(config.self, (to, message) => this.#send(to, message));
   }
 
   deadlineMs(): number | undefined {
     // During a write, its response drives the next step.
-    if (this.#coordinator !== this.#config.self || this.#writes.size > 0) return undefined;
+    if (this.#pendingWrite !== undefined) return undefined;
     let first: number | undefined;
     for (const waiting of this.#waiting.values()) first = earliest(first, waiting.dueMs);
     return first;
@@ -82,15 +94,23 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     switch (input.type) {
       case "tick":
         break;
-      case "own":
-        this.#setOwn(input.name, input.value, input.dampeningMs);
+      case "own": {
+        const { name, value, dampeningMs } = input;
+        this.#held.add(this.#config.self, { node: this.#ownName, name, value, dampeningMs });
+        break;
+      }
+      case "request":
+        this.#request(input.from, input.request);
         break;
       case "set":
         this.#set(input, nowMs);
         break;
+      case "attribute-receipt":
+        this.#held.confirm(input);
+        break;
       case "cib":
         this.#cib = input.cib;
-        this.#dropCommitted();
+        this.#held.committed(input.cib);
         break;
       case "coordinator":
         this.#follow(input.coordinator);
@@ -105,115 +125,143 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
 
   /** This node's uncommitted value: null if removed, undefined if nothing is pending. */
   pending(name: string): string | null | undefined {
-    return this.#own.get(name)?.value;
+    return this.#held.value(this.#ownName, name);
   }
 
   /** Why the node cannot have transient attributes, if so. */
   refusal(node: string): string | undefined {
-    const known = this.#config.nodes.find((candidate) => candidate.name === node);
-    if (known === undefined) {
+    const id = this.#idOf(node);
+    if (id === undefined) {
       const names = this.#config.nodes.map((candidate) => candidate.name).join(", ");
       return `There is no node ${node} in this cluster. Use one of ${names}.`;
     }
-    if (this.#cib === undefined || nodeState(this.#cib, `${known.id}`) === undefined) {
+    if (this.#cib === undefined || nodeState(this.#cib, `${id}`) === undefined) {
       return `${node} has not been in the cluster yet, so it has no transient attributes. Start it first.`;
     }
     return undefined;
   }
 
-  #setOwn(name: string, value: string | null, dampeningMs: number): void {
-    if (this.#own.size >= MAX_WAITING_ATTRIBUTES && !this.#own.has(name)) return;
-    this.#own.set(name, { value, dampeningMs });
-    this.#sendOwn(name);
-  }
-
-  #sendOwn(name: string): void {
-    const wanted = this.#own.get(name);
-    if (wanted === undefined || this.#coordinator === undefined) return;
-    const node = this.#nameOf(this.#config.self);
-    const message: ServiceMessage = { type: "attribute", node, name, ...wanted };
-    this.#effects.push({ type: "send", to: this.#coordinator, message });
-  }
-
-  #dropCommitted(): void {
-    if (this.#cib === undefined) return;
-    const id = `${this.#config.self}`;
-    for (const [name, { value }] of [...this.#own]) {
-      if ((transientAttribute(this.#cib, id, name) ?? null) === value) this.#own.delete(name);
+  #request(from: NodeId, request: AttributeRequest): void {
+    const { id: requestId, node, name, dampeningMs, increment } = request;
+    const respond = (outcome: RequestOutcome) => this.#send(from, { type: "request-answer", requestId, outcome });
+    const [cib, nodeId, reason] = [this.#cib, this.#idOf(node), this.refusal(node)];
+    if (cib === undefined || nodeId === undefined || reason !== undefined) {
+      respond({ outcome: "refused", code: "no-such-node", reason: reason ?? "" });
+      return;
     }
+
+    const held = this.#held.value(node, name);
+    const current = held === undefined ? transientAttribute(cib, `${nodeId}`, name) : (held ?? undefined);
+    const value = increment === undefined ? request.value : incremented(current, increment);
+    const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
+    const text = sanitizeMessage(dampeningMs > 0 ? `${what} within ${dampeningMs} ms.` : `${what}.`);
+
+    const waits = dampeningMs === 0 && !isBugInjected(this.#config, "attribute-ack-before-commit");
+    if (!this.#held.add(nodeId, { node, name, value, dampeningMs }, waits ? { from, requestId, text } : undefined))
+      respond({ outcome: "refused", ...BUSY });
+    else if (!waits) respond({ outcome: "done", text });
+    // Without receipts, no commit follows for a value that is there already.
+    else this.#held.committed(cib);
   }
 
-  #follow(coordinator: NodeId | undefined): void {
-    this.#coordinator = coordinator;
-    if (coordinator !== this.#config.self) {
+  #follow(coordinator: Coordinator | undefined): void {
+    this.#isCoordinator = coordinator?.id === this.#config.self;
+    // The nodes that hold these updates send them again.
+    if (!this.#isCoordinator) {
       this.#waiting.clear();
-      this.#writes.clear();
+      this.#pendingWrite = undefined;
     }
-    for (const name of [...this.#own.keys()].sort(compareText)) this.#sendOwn(name);
+    this.#held.follow(coordinator);
+    if (this.#cib !== undefined) this.#held.committed(this.#cib);
   }
 
-  #set(input: AttributesInput & { type: "set" }, nowMs: number): void {
-    const { self } = this.#config;
-    // Drop the superseded update, or resending it to the next coordinator would restore it.
-    if (input.node === this.#nameOf(self) && (input.byOther === true || this.#coordinator !== self))
-      this.#own.delete(input.name);
-    if (this.#coordinator !== this.#config.self || !this.#config.nodes.some((node) => node.name === input.node)) return;
-    let waiting = this.#waiting.get(input.name);
-    if (waiting === undefined) {
-      if (this.#waiting.size >= MAX_WAITING_ATTRIBUTES) return;
-      waiting = { values: new Map(), dueMs: nowMs + input.dampeningMs };
-      this.#waiting.set(input.name, waiting);
+  #set({ from, node, name, value, dampeningMs, receipt }: SentUpdate, nowMs: number): void {
+    if (from !== this.#config.self) this.#held.supersede(node, name);
+    if (!this.#isCoordinator || this.#idOf(node) === undefined) return;
+
+    const waiting = this.#waiting.get(name) ?? { values: new Map<string, WaitingValue>(), dueMs: Infinity };
+    const receipts = waiting.values.get(node)?.receipts ?? new Map<NodeId, number>();
+    if (receipt !== undefined) receipts.set(from, receipt);
+    if (this.#waiting.size >= MAX_WAITING_ATTRIBUTES && !this.#waiting.has(name)) {
+      this.#sendReceipts([{ node, name, value, receipts }], BUSY);
+      return;
     }
-    waiting.values.set(input.node, input.value);
+
+    this.#waiting.set(name, waiting);
+    waiting.values.set(node, { node, name, value, receipts });
     // An undampened update flushes all pending values of the attribute.
-    waiting.dueMs = Math.min(waiting.dueMs, nowMs + input.dampeningMs);
+    waiting.dueMs = Math.min(waiting.dueMs, nowMs + dampeningMs);
   }
 
   #write(nowMs: number): void {
-    // One write at a time, because each depends on the committed state.
-    if (this.#cib === undefined || this.#coordinator !== this.#config.self || this.#writes.size > 0) return;
-    const edits: CibEdit[] = [];
-    const names: string[] = [];
+    const cib = this.#cib;
+    if (cib === undefined || this.#pendingWrite !== undefined) return;
+
+    const values = this.#takeDue(nowMs);
+    const edits = values.flatMap(({ node, name, value }): CibEdit | [] => {
+      const id = `${this.#idOf(node)}`;
+      return (transientAttribute(cib, id, name) ?? null) === value ? [] : (attributeEdit(cib, id, name, value) ?? []);
+    });
+    if (edits.length === 0) {
+      this.#sendReceipts(values);
+      return;
+    }
+
+    this.#writeCount += 1;
+    const id = `${this.#config.runId}:attributes:${this.#writeCount}`;
+    const why = `set ${[...new Set(values.map(({ name }) => name))].join(", ")}`;
+    const request: ChangeRequest = { id, edits, who: `attributes on ${this.#ownName}`, why };
+    this.#pendingWrite = { request, values };
+    this.#effects.push({ type: "change", request });
+  }
+
+  #takeDue(nowMs: number): WaitingValue[] {
+    const due: WaitingValue[] = [];
     for (const [name, waiting] of [...this.#waiting].sort(([a], [b]) => compareText(a, b))) {
       if (waiting.dueMs > nowMs) continue;
       for (const [node, value] of [...waiting.values].sort(([a], [b]) => compareText(a, b))) {
         if (this.refusal(node) !== undefined) continue;
         waiting.values.delete(node);
-        const edit = this.#editFor(node, name, value);
-        if (edit !== undefined) edits.push(edit);
+        due.push(value);
       }
       if (waiting.values.size === 0) this.#waiting.delete(name);
       else waiting.dueMs = nowMs + NODE_STATE_RETRY_MS;
-      names.push(name);
     }
-    if (edits.length === 0) return;
-    this.#writeCount += 1;
-    const id = `${this.#config.runId}:attributes:${this.#writeCount}`;
-    const who = `attributes on ${this.#nameOf(this.#config.self)}`;
-    const request: ChangeRequest = { id, edits, who, why: `set ${names.join(", ")}` };
-    this.#writes.set(id, { request, attempts: 1 });
-    this.#effects.push({ type: "change", request });
-  }
-
-  #editFor(node: string, name: string, value: string | null): CibEdit | undefined {
-    const known = this.#config.nodes.find((candidate) => candidate.name === node);
-    if (known === undefined || this.#cib === undefined) return undefined;
-    if ((transientAttribute(this.#cib, `${known.id}`, name) ?? null) === value) return undefined;
-    return attributeEdit(this.#cib, `${known.id}`, name, value);
+    return due;
   }
 
   #onResponse(requestId: string, outcome: ChangeOutcome): void {
-    const write = this.#writes.get(requestId);
-    if (write === undefined) return;
-    if (outcome.outcome === "unknown" && write.attempts < MAX_WRITE_ATTEMPTS) {
-      write.attempts += 1;
+    const write = this.#pendingWrite;
+    if (write?.request.id !== requestId) return;
+
+    // The retries end with the view: a member that holds up a commit is evicted.
+    if (outcome.outcome === "unknown") {
       this.#effects.push({ type: "change", request: write.request });
       return;
     }
-    this.#writes.delete(requestId);
+
+    this.#pendingWrite = undefined;
+    const refusal = outcome.outcome === "done" ? undefined : { code: outcome.code, reason: outcome.reason };
+    this.#sendReceipts(write.values, refusal);
   }
 
-  #nameOf(id: NodeId): string {
-    return this.#config.nodes.find((node) => node.id === id)?.name ?? `${id}`;
+  #sendReceipts(values: readonly WaitingValue[], refusal?: Receipt["refusal"]): void {
+    for (const { node, name, receipts } of values) {
+      for (const [to, receipt] of receipts)
+        this.#send(to, { type: "attribute-receipt", node, name, receipt, ...given({ refusal }) });
+    }
+  }
+
+  #send(to: NodeId, message: ServiceMessage): void {
+    this.#effects.push({ type: "send", to, message });
+  }
+
+  #idOf(node: string): NodeId | undefined {
+    return this.#config.nodes.find(({ name }) => name === node)?.id;
+  }
+
+  get #ownName(): string {
+    const { self, nodes } = this.#config;
+    return nodes.find(({ id }) => id === self)?.name ?? `${self}`;
   }
 }

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { clampScore, parseScore } from "../../model/values/score.ts";
 
 export function nodeStatePath(nodeId: string): CibPath {
   return [{ name: "status" }, { name: "node_state", id: nodeId }];
@@ -18,6 +19,11 @@ export function transientPairs(cib: Element, nodeId: string): Element[] {
 
 export function transientAttribute(cib: Element, nodeId: string, name: string): string | undefined {
   return transientPairs(cib, nodeId).find((pair) => pair.attributes["name"] === name)?.attributes["value"];
+}
+
+/** A current value that is no score counts as 0. */
+export function incremented(current: string | undefined, increment: number): string {
+  return `${clampScore((parseScore(current ?? "0") ?? 0) + increment)}`;
 }
 
 /** Null removes the attribute. Returns undefined if there is nothing to remove. */

@@ -45,9 +45,10 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
   const { keepServices, force } = flags;
   const options = Object.assign(applyOptions(io, flags), { keepServices, force });
   await withClient(io, flags, async (session) => {
-    const { node, leftRunning: kept, settled } = await withVetoHint(flags, stopNode(session, options));
+    const { node, leftRunning: kept, announced, settled } = await withVetoHint(flags, stopNode(session, options));
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
     const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
+    if (!flags.wait && !(await announced())) io.err(`Warning: the cluster has not recorded the stop of ${node} yet.\n`);
     if (!flags.wait) return printResult(io, flags, { node, stopped: false }, stopping);
     const first = keepServices ? "its services keep running" : "its resources move away first";
     if (!flags.json) io.err(`${keepServices || kept.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);

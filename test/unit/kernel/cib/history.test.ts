@@ -8,6 +8,7 @@ import {
   HISTORY_CHANGE_CHARACTERS,
   HISTORY_CHANGES,
   HISTORY_CHARACTERS,
+  HISTORY_ENTRIES,
 } from "../../../../runtime/kernel/cib/history.ts";
 import { catchUpFor, DurableLog, extendLog, snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
 import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
@@ -78,4 +79,40 @@ test("large changes expire earlier, and an oversized one keeps only its name", (
 test("no past document is available without a history", () => {
   const none = documentAfter(emptyCib(), [], 0);
   assert.ok("refused" in none);
+});
+
+const AGENT = "root@n1 (for the agent of db on n1)";
+
+test("changes of agents are folded, and push no other change out", () => {
+  const log = newLog();
+  const around = new Map<number, string[]>();
+  for (let round = 0; round < HISTORY_CHANGES; round += 1) {
+    const before = digestOf(log.document);
+    around.set(grow(log, 1).position.index, [before, digestOf(log.document)]);
+    grow(log, 5, 1, (index) => [property("stamp", `${index}`)], AGENT);
+  }
+
+  const { history, document } = log;
+  assert.ok(history.length <= HISTORY_ENTRIES, `${history.length}`);
+  assert.deepEqual(
+    history.flatMap(({ who, number }) => (who === "w" ? number : [])),
+    [...around.keys()],
+  );
+  for (const number of [1, 7, 3001, 5995]) {
+    const found = [number - 1, number].map((one) => documentAfter(document, history, one));
+    assert.deepEqual(
+      found.map((one) => "document" in one && digestOf(one.document)),
+      around.get(number),
+    );
+  }
+
+  const again = new DurableLog({ ...snapshotOf(log), entries: [] });
+  const stamps = (one: DurableLog) => grow(one, 1500, 1, (index) => [property("stamp", `${index}`)], AGENT).history;
+  assert.deepEqual(stamps(again), stamps(log));
+});
+
+test("long values of an agent push no other change out", () => {
+  const long = "x".repeat(HISTORY_CHANGE_CHARACTERS / 10);
+  const log = grow(grow(newLog(), 1), 40, 1, (index) => [property("stamp", `${long}${index}`)], AGENT);
+  assert.equal(log.history[0]?.who, "w");
 });

@@ -20,6 +20,7 @@ export function grow(
   count: number,
   primaryNumber = 1,
   editsFor: (index: number) => readonly CibEdit[] = (index) => [property("x", `${primaryNumber}.${index}`)],
+  who = "w",
 ): DurableLog {
   for (let i = 0; i < count; i += 1) {
     const index = log.position.index + 1;
@@ -32,7 +33,7 @@ export function grow(
       primaryNumber,
       index,
       requestId: `${primaryNumber}.${index}`,
-      who: "w",
+      who,
       why: "y",
       epochMs: 0,
       patchset,

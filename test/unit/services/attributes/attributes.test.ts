@@ -36,8 +36,12 @@ class Harness {
     }
   }
 
+  follow(id: number | undefined): void {
+    this.give({ type: "coordinator", coordinator: id === undefined ? undefined : { id, givesReceipts: false } });
+  }
+
   set(node: string, name: string, value: string | null, dampeningMs = 0): void {
-    this.give({ type: "set", node, name, value, dampeningMs });
+    this.give({ type: "set", from: 2, node, name, value, dampeningMs });
   }
 
   /** The kernel commits the last change. */
@@ -60,7 +64,7 @@ class Harness {
 
 test("the coordinator writes an attribute without dampening at once", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n2", "ping", "5");
   harness.commit();
   assert.equal(transientAttribute(harness.cib, "2", "ping"), "5");
@@ -73,7 +77,7 @@ test("the coordinator writes an attribute without dampening at once", () => {
 
 test("dampening: the first change sets the time, then all nodes' values are one change", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n1", "ping", "0", 5000);
   harness.tickTo(4000);
   harness.set("n2", "ping", "0", 5000);
@@ -88,7 +92,7 @@ test("dampening: the first change sets the time, then all nodes' values are one 
 
 test("a value that came back within its dampening is not written", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n1", "ping", "0", 5000);
   harness.set("n1", "ping", null, 5000);
   harness.tickTo(6000);
@@ -98,7 +102,7 @@ test("a value that came back within its dampening is not written", () => {
 
 test("one write at a time, so that the last value wins", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n1", "a", "1");
   harness.set("n1", "a", null);
   assert.equal(harness.changes.length, 1);
@@ -112,9 +116,9 @@ test("a node resends its own attributes to each new coordinator until they are c
   const harness = new Harness(2);
   harness.give({ type: "own", name: "master-db", value: "10", dampeningMs: 0 });
   assert.equal(harness.sent.length, 0);
-  harness.give({ type: "coordinator", coordinator: 1 });
-  harness.give({ type: "coordinator", coordinator: undefined });
-  harness.give({ type: "coordinator", coordinator: 3 });
+  harness.follow(1);
+  harness.follow(undefined);
+  harness.follow(3);
   assert.deepEqual(
     harness.sent.map(({ to }) => to),
     [1, 3],
@@ -124,13 +128,13 @@ test("a node resends its own attributes to each new coordinator until they are c
   const edited = applyEdits(harness.cib, [edit]);
   assert(edited.ok);
   harness.give({ type: "cib", cib: edited.cib });
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   assert.equal(harness.sent.length, 2);
 });
 
 test("an attribute of a node whose node_state is not there yet waits for it", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n3", "master-db", "10");
   assert.equal(harness.changes.length, 0);
   assert.equal(harness.attributes.deadlineMs(), harness.nowMs + NODE_STATE_RETRY_MS);
@@ -143,7 +147,7 @@ test("an attribute of a node whose node_state is not there yet waits for it", ()
 
 test("a write with an unknown outcome is retried under the same id", () => {
   const harness = new Harness(1);
-  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.follow(1);
   harness.set("n1", "a", "1");
   const id = harness.changes[0]?.id ?? "";
   harness.give({ type: "answer", requestId: id, outcome: { outcome: "unknown", reason: "late" } });
@@ -163,7 +167,7 @@ test("refusals list the valid names", () => {
 test("a value set by another party replaces the node's own request, also for the next coordinator", () => {
   for (const coordinator of [1, 2]) {
     const harness = new Harness(2);
-    harness.give({ type: "coordinator", coordinator });
+    harness.follow(coordinator);
     harness.give({ type: "own", name: "master-db", value: "1000", dampeningMs: 0 });
     assert.equal(harness.attributes.pending("master-db"), "1000");
     harness.give({
@@ -172,11 +176,11 @@ test("a value set by another party replaces the node's own request, also for the
       name: "master-db",
       value: "-INFINITY",
       dampeningMs: 0,
-      byOther: coordinator === 2,
+      from: 1,
     });
     assert.equal(harness.attributes.pending("master-db"), undefined);
     harness.sent.length = 0;
-    harness.give({ type: "coordinator", coordinator: 3 });
+    harness.follow(3);
     assert.deepEqual(harness.sent, []);
   }
 });

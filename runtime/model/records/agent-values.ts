@@ -1,13 +1,13 @@
-// Keeps the values that agents have written (model/records/agent-written.ts) when a section is replaced. They describe the present state of a service,
+// Keeps the values that agents have written (agent-written.ts) when a section is replaced. They describe the present state of a service,
 // such as "this replica is current", and an older one could get the wrong replica promoted.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { elementAt, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { isWritable, OPTION_SETS } from "../../model/as-code/state.ts";
-import { isAgentName, isAgentWritten } from "../../model/records/agent-written.ts";
-import type { KeptState } from "../../model/records/safety-state.ts";
+import { isWritable, OPTION_SETS } from "../as-code/state.ts";
+import { isAgentName, isAgentWritten } from "./agent-written.ts";
+import type { KeptState } from "./safety-state.ts";
 
 interface Value {
   readonly pair: Element;

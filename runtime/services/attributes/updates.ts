@@ -1,0 +1,143 @@
+// The attribute updates that a node holds until they are committed. It sends them to each new coordinator, so a view change loses none.
+//
+// That the CIB shows a value does not prove that its update is committed: an earlier one may still be under way. So an update that somebody waits for, or
+// that follows an uncommitted one, asks for a receipt.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { compareText } from "../../model/values/text.ts";
+import type { RequestOutcome, ServiceMessage } from "../messages.ts";
+import { transientAttribute } from "./edits.ts";
+
+export const MAX_HELD_UPDATES = 4096;
+/** For one attribute. */
+const MAX_WAITERS = 4096;
+
+export type Receipt = Extract<ServiceMessage, { type: "attribute-receipt" }>;
+
+export interface Update {
+  readonly node: string;
+  readonly name: string;
+  /** Null removes the attribute. */
+  readonly value: string | null;
+  readonly dampeningMs: number;
+}
+
+/** A request that is answered when its update is committed, or a later one of the same attribute. */
+export interface Waiter {
+  readonly from: NodeId;
+  readonly requestId: string;
+  readonly text: string;
+}
+
+export interface Coordinator {
+  readonly id: NodeId;
+  /** Since feature level 6. */
+  readonly givesReceipts: boolean;
+}
+
+interface HeldUpdate {
+  readonly update: Update;
+  readonly nodeId: NodeId;
+  readonly followsAnother: boolean;
+  /** The receipts that were asked for in this view. */
+  receipt: number | undefined;
+  waiters: { readonly waiter: Waiter; receipt: number | undefined }[];
+}
+
+const keyOf = (node: string, name: string): string => `${node} ${name}`;
+
+export class HeldUpdates {
+  readonly #self: NodeId;
+  readonly #send: (to: NodeId, message: ServiceMessage) => void;
+  readonly #held = new Map<string, HeldUpdate>();
+  #coordinator: Coordinator | undefined;
+  #lastReceipt = 0;
+
+  constructor(self: NodeId, send: (to: NodeId, message: ServiceMessage) => void) {
+    this.#self = self;
+    this.#send = send;
+  }
+
+  /** Undefined if no update is held. */
+  value(node: string, name: string): string | null | undefined {
+    return this.#held.get(keyOf(node, name))?.update.value;
+  }
+
+  /** Returns false if too many are held. */
+  add(nodeId: NodeId, update: Update, waiter?: Waiter): boolean {
+    const key = keyOf(update.node, update.name);
+    const earlier = this.#held.get(key);
+    const waiters = earlier?.waiters ?? [];
+    if (earlier === undefined && this.#held.size >= MAX_HELD_UPDATES) return false;
+    if (waiter !== undefined && waiters.length >= MAX_WAITERS) return false;
+
+    if (waiter !== undefined) waiters.push({ waiter, receipt: undefined });
+    const followsAnother = earlier !== undefined && (earlier.followsAnother || earlier.update.value !== update.value);
+    const held = { update, nodeId, followsAnother, receipt: undefined, waiters };
+    this.#held.set(key, held);
+    this.#transmit(held);
+    return true;
+  }
+
+  /** Another node has updated the attribute. Sending ours to the next coordinator would undo that, which only an unanswered request may do. */
+  supersede(node: string, name: string): void {
+    const held = this.#held.get(keyOf(node, name));
+    if (held?.waiters.length === 0) this.#held.delete(keyOf(node, name));
+    else if (held !== undefined && held.receipt === undefined) this.#transmit(held);
+  }
+
+  /** Undefined while no view is established. */
+  follow(coordinator: Coordinator | undefined): void {
+    this.#coordinator = coordinator;
+    for (const [key, held] of [...this.#held].sort(([a], [b]) => compareText(a, b))) {
+      // A receipt of an earlier view may be for a commit that this node has missed.
+      held.receipt = undefined;
+      for (const one of held.waiters) one.receipt = undefined;
+
+      // The requester turns to the new coordinator itself.
+      const isHandedOver = held.nodeId !== this.#self && coordinator !== undefined && coordinator.id !== this.#self;
+      if (isHandedOver) this.#held.delete(key);
+      else this.#transmit(held);
+    }
+  }
+
+  /** Releases the updates without a receipt whose value the CIB shows. */
+  committed(cib: Element): void {
+    if (this.#coordinator === undefined) return;
+    for (const [key, { update, nodeId, receipt, waiters }] of this.#held) {
+      if (receipt !== undefined || (transientAttribute(cib, `${nodeId}`, update.name) ?? null) !== update.value)
+        continue;
+      this.#held.delete(key);
+      for (const { waiter } of waiters) this.#respond(waiter, undefined);
+    }
+  }
+
+  /** A receipt also covers the earlier updates of its attribute. */
+  confirm({ node, name, receipt, refusal }: Receipt): void {
+    const held = this.#held.get(keyOf(node, name));
+    if (held === undefined) return;
+
+    const covered = new Set(held.waiters.filter((one) => one.receipt !== undefined && one.receipt <= receipt));
+    held.waiters = held.waiters.filter((one) => !covered.has(one));
+    if (held.receipt === receipt) this.#held.delete(keyOf(node, name));
+    for (const { waiter } of covered) this.#respond(waiter, refusal);
+  }
+
+  #transmit(held: HeldUpdate): void {
+    if (this.#coordinator === undefined) return;
+    if (this.#coordinator.givesReceipts && (held.followsAnother || held.waiters.length > 0)) {
+      this.#lastReceipt += 1;
+      held.receipt = this.#lastReceipt;
+      for (const one of held.waiters) one.receipt ??= held.receipt;
+    }
+    this.#send(this.#coordinator.id, { type: "attribute", ...held.update, ...given({ receipt: held.receipt }) });
+  }
+
+  #respond({ from, requestId, text }: Waiter, refusal: Receipt["refusal"]): void {
+    const outcome: RequestOutcome =
+      refusal === undefined ? { outcome: "done", text } : { outcome: "refused", ...refusal };
+    this.#send(from, { type: "request-answer", requestId, outcome });
+  }
+}
