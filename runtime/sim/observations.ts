@@ -76,6 +76,8 @@ export type Observation =
   /** Possibly a retry. */
   | { readonly seen: "change-sent"; readonly requestId: string; readonly node: NodeFacts }
   | { readonly seen: "change-answered"; readonly requestId: string; readonly outcome: ChangeOutcome }
+  /** An increment of a transient attribute of this incarnation. */
+  | (Actor & { readonly seen: "increment-acknowledged"; readonly name: string })
   /** The recovered state, which may include unconfirmed writes. */
   | { readonly seen: "store-opened"; readonly node: NodeFacts; readonly initial: KernelInitial }
   /** The store was destroyed or corrupted. */

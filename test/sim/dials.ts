@@ -90,6 +90,7 @@ export const OPERATION_KINDS = [
   "member-remove",
   "member-edit",
   "key-change",
+  "count-attribute",
 ] as const;
 
 export type OperationKind = (typeof OPERATION_KINDS)[number];

@@ -340,6 +340,14 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
     turn: unseenNodes,
     text: "member add of a listed node that nobody has seen since the cluster started makes it count as down",
   },
+  "attribute-ack-before-commit": {
+    ...all,
+    nodes: 3,
+    minutes: 1,
+    turn: (dials) => ({ ...quiet(dials), operationWeights: { ...NO_OPERATIONS, "count-attribute": 1 } }),
+    checker: "acknowledged-attribute-lost",
+    text: "the write of a transient attribute is acknowledged before it is committed",
+  },
   "kept-services-not-probed": {
     ...all,
     nodes: 3,

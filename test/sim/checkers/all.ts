@@ -1,6 +1,7 @@
 // Creates the checkers for one run.
 
 import type { Checker, Facts } from "../observations.ts";
+import { AcknowledgedAttributeLost } from "./acknowledged-attribute-lost.ts";
 import { AcknowledgedChangeLost } from "./acknowledged-change-lost.ts";
 import { AcknowledgedNotStored } from "./acknowledged-not-stored.ts";
 import { ActionUnheard } from "./action-unheard.ts";
@@ -52,6 +53,7 @@ export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
 export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
   return [
     ...kernelCheckers(whatIsMissing),
+    new AcknowledgedAttributeLost(),
     new ActiveTwice(),
     new RecoveryBeforeFence(),
     new ActionWithoutQuorum(),

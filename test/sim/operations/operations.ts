@@ -9,6 +9,7 @@ import type { Random } from "../../../runtime/sim/random.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import { NO_OPERATIONS, type OperationKind } from "../dials.ts";
 import type { World } from "../world.ts";
+import { countAttribute } from "./attributes.ts";
 import { clusterStop } from "./cluster-stop.ts";
 import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from "./maintenance.ts";
 import {
@@ -38,6 +39,7 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "member-remove": removeMember,
   "member-edit": editMembers,
   "key-change": changeKey,
+  "count-attribute": countAttribute,
 };
 
 /** One operator looks after the files of the nodes, so these never overlap. */
