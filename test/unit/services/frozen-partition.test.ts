@@ -46,6 +46,7 @@ for (const policy of ["freeze", "ignore"]) {
     cluster.run(10_000);
     assert.notEqual(cluster.whenDone({ action: "stop", resource: "web" }), undefined);
     assert.equal(cluster.whenDone({ action: "start", resource: "web" }, 5000), undefined);
+    assert.equal(cluster.node(4).machine.transition, undefined, "no plan waits for a start");
 
     cluster.kill(3);
     cluster.boot(3);

@@ -117,10 +117,15 @@ function frozen(goal: Goal, note: Note, { fences }: Situation): void {
 function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
   const policy = cluster.definitions.properties.noQuorumPolicy;
   const { instance } = goal;
-  if (cluster.quorate || policy === "ignore" || instance.frozen !== undefined) return;
-  if (instance.primitive.settings.requires === "nothing") return;
+  if (cluster.quorate || instance.frozen !== undefined) return;
 
   const premise: Premise = { kind: "no-quorum" };
+  if (cluster.standstill) {
+    note("no new start", premise);
+    note("no new promote", premise);
+  }
+  if (policy === "ignore" || instance.primitive.settings.requires === "nothing") return;
+
   if (!goal.promoted) note("no promote", premise);
 
   const mayStay = policy === "freeze" || (policy === "demote" && instance.service.pool?.promotable === true);

@@ -81,7 +81,7 @@ test("a resource that cannot start on its new node is reported as stopped, not a
     const texts = summaries(state(1, how, ran("web", "start", 0)) + state(2, HERE), constraints, resources);
     assert.deepEqual(
       texts.map((text) => text.split(",")[0]),
-      ["web is stopped on n1"],
+      [how === HERE ? "web is stopped on n1" : "web will be down once n1 is fenced"],
     );
   }
 });
