@@ -8,6 +8,7 @@
 // A non-primary view skips promise and adoption. A confirmed fence can make it primary later, by repeating the steps from `catch-up`.
 
 import type { Element } from "./cib/element.ts";
+import type { EventCode } from "./event-codes.ts";
 import type { Tick } from "./machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewId } from "./membership/view.ts";
 import type { ArbiterVote, MissingMember } from "./quorum/types.ts";
@@ -309,7 +310,7 @@ export type KernelEffect =
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /** The outcome returns as an input with the same id. */
   | { readonly type: "arbiter-call"; readonly id: string; readonly call: ArbiterCall; readonly timeoutMs: number }
-  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   /** Evicts a stalled member. For this node itself: forms a new view of the same members. */
   | { readonly type: "exclude"; readonly node: NodeId }
   /** Terminates the node after a disk failure or a conflict. `leavesCleanly`: nothing runs here, so it leaves cleanly and need not be fenced. */

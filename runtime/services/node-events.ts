@@ -1,5 +1,6 @@
 // Builds the events for view, quorum and fencing changes.
 
+import type { EventCode } from "../kernel/event-codes.ts";
 import type { View } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -7,7 +8,10 @@ import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { ClusterEvent } from "./messages.ts";
 import type { Cause } from "./transition.ts";
 
-export type UntimedEvent = Omit<ClusterEvent, "epochMs">;
+/** An event that this node reports. Only a listed code compiles. */
+export interface UntimedEvent extends Omit<ClusterEvent, "epochMs"> {
+  readonly code: EventCode;
+}
 
 type NameOf = (id: number) => string;
 

@@ -20,7 +20,7 @@ import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/types.ts";
-import type { AgentRequest, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
+import type { AgentRequest, ClusterEvent, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
@@ -75,7 +75,7 @@ class ClusterNode implements NodeMachine {
           this.#stop({ code: CONFIG_EXIT, text, leavesCleanly: true });
           return;
         }
-        this.#report({ kind: "disk", code, text, severity: "error" });
+        this.#record({ kind: "disk", code, text, severity: "error" });
         const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
         // No clean leave: the services still run, so the others must fence this node.
         this.#stop({ code: 1, text, leavesCleanly: false }, lingerMs);
@@ -463,6 +463,11 @@ class ClusterNode implements NodeMachine {
   }
 
   #report(event: UntimedEvent): void {
+    this.#record(event);
+  }
+
+  /** Also for a code that the operating system chose. */
+  #record(event: Omit<ClusterEvent, "epochMs">): void {
     const epochMs = Math.max(0, Math.round(this.#nowMs + (this.#epochOffsetMs ?? 0)));
     this.#emit({ type: "event", event: { epochMs, ...event } });
   }

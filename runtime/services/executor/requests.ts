@@ -3,6 +3,7 @@
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time that out, and a failed stop gets the
 // node fenced.
 
+import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
@@ -117,7 +118,7 @@ export class Requests {
     return instances.find(({ active }) => active) ?? instances[0];
   }
 
-  #abort(pending: PendingRequest, code: string, reason: string, nowMs: number): void {
+  #abort(pending: PendingRequest, code: ErrorCode, reason: string, nowMs: number): void {
     if (pending.call !== undefined) {
       const { id, managed } = pending.call;
       managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
@@ -127,7 +128,7 @@ export class Requests {
     this.#refuse(pending, code, reason);
   }
 
-  #refuse(pending: PendingRequest, code: string, reason: string): void {
+  #refuse(pending: PendingRequest, code: ErrorCode, reason: string): void {
     this.#respond(pending, { outcome: "refused", code, reason });
   }
 
