@@ -7,6 +7,8 @@ import { childNamed, type Element, withAttributes, withChildren } from "../kerne
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
+import { parseKeptState } from "./records/kept-state.ts";
+import { KEPT_STATE } from "./records/node-records.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
@@ -48,7 +50,24 @@ function isSecret(name: string, value: string, names: ReadonlySet<string>): bool
 
 /** The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare secret. */
 export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
+  if (name === KEPT_STATE) return secretsInKeptState(value, names);
   return isSecret(name, value, names) ? [value, ...embeddedPasswords(value)] : embeddedPasswords(value);
+}
+
+function secretsInKeptState(text: string, names: ReadonlySet<string>): string[] {
+  const attributes = parseKeptState(text)?.attributes ?? [];
+  return attributes.flatMap(([name, value]) =>
+    resourceOfAttribute(name) === undefined && value !== REDACTED ? secretsInParameter(name, value, names) : [],
+  );
+}
+
+/** Hides the values of all attributes: only the coordinator needs them, and the record outlives the agents that declare some of them secret. */
+function redactKeptState(text: string): string {
+  const kept = parseKeptState(text);
+  if (kept === undefined) return REDACTED;
+  const { incarnation, boot, services, agents } = kept;
+  const attributes = kept.attributes.map(([name]) => [name, REDACTED]);
+  return JSON.stringify({ incarnation, boot, services, agents, attributes });
 }
 
 /** The password and the path of an alert recipient's URL. */
@@ -112,6 +131,10 @@ function withoutValues(
   isState: (name: string) => boolean = () => false,
 ): Element {
   const value = (name: string, text: string): string => {
+    if (name === KEPT_STATE) {
+      for (const secret of secretsInKeptState(text, names)) found.add(secret);
+      return redactKeptState(text);
+    }
     if (!isSecret(name, text, names) || (top.name === "transient_attributes" && isState(name)))
       return redactPasswordsInValue(text);
     found.add(text);

@@ -36,7 +36,10 @@ const validator = Compile(keptStateSchema);
 /** An unreadable record counts as absent. */
 export function keptStateOf(cib: Element, nodeId: string): KeptState | undefined {
   const text = nodeRecord(cib, nodeId, KEPT_STATE);
-  if (text === undefined) return undefined;
+  return text === undefined ? undefined : parseKeptState(text);
+}
+
+export function parseKeptState(text: string): KeptState | undefined {
   const value = tryParseJson(text);
   return validator.Check(value) ? value : undefined;
 }

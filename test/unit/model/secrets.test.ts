@@ -5,6 +5,8 @@ import { test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { keptStateOf } from "../../../runtime/model/records/kept-state.ts";
+import { KEPT_STATE, nodeRecordEdits } from "../../../runtime/model/records/node-records.ts";
 import { createCibRedactor, withoutMarked } from "../../../runtime/model/secrets.ts";
 
 const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="p">
@@ -62,4 +64,30 @@ test("marked passwords are removed from texts, and other words are not", () => {
   assert.equal(withoutMarked("--api-key kiwi API_KEY=kiwi"), "--api-key ****** API_KEY=******");
   for (const text of ["The password of db is wrong.", "secret:file:/etc/key", "http://192.0.2.1/a@b"])
     assert.equal(withoutMarked(text), text);
+});
+
+test("the kept state of a node shows its services, and the value of no attribute", () => {
+  const withRecord = (value: string): Element => {
+    const nodes = parseXml(`<cib><configuration><nodes><node id="3" uname="n3"/></nodes></configuration></cib>`);
+    const edited = applyEdits(nodes, nodeRecordEdits(nodes, "3", KEPT_STATE, value));
+    assert.ok(edited.ok);
+    return edited.cib;
+  };
+  const attributes = Object.entries({
+    repl_password: "kiwi-1",
+    pin: "kiwi-2",
+    options: '--token "kiwi-3"',
+    "of-a-deleted-agent": "kiwi-4",
+    "master-keycloak": "1000",
+  });
+  const text = JSON.stringify({ incarnation: 1, boot: "", services: ["db"], attributes, later: "kiwi-5" });
+
+  const whole = withRecord(text);
+  const { shown, secrets } = redactorOf(whole);
+  assert.doesNotMatch(formatXml(shown(whole)), /kiwi/);
+  assert.deepEqual(keptStateOf(shown(whole), "3")?.services, ["db"]);
+  assert.deepEqual(secrets, ["kiwi-1", "kiwi-2", "kiwi-3"], "these are redacted from texts, too");
+
+  const damaged = withRecord(text.slice(1));
+  assert.doesNotMatch(formatXml(redactorOf(damaged).shown(damaged)), /kiwi/);
 });

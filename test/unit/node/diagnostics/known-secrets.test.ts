@@ -7,6 +7,7 @@ import { redactedFile } from "../../../../runtime/api/redacted.ts";
 import { withRedactedTexts } from "../../../../runtime/client/redacted.ts";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { CibChange, PastChange } from "../../../../runtime/kernel/messages.ts";
+import { KEPT_STATE } from "../../../../runtime/model/records/node-records.ts";
 import { withoutMarked } from "../../../../runtime/model/secrets.ts";
 import { KnownSecrets } from "../../../../runtime/node/diagnostics/known-secrets.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
@@ -116,4 +117,11 @@ test("in a response, messages are redacted, and names and structure are not", ()
   });
   const plan = { name: "plans/1.xml", text: '<cib admin_epoch="0" exit-reason="admin"/>' };
   assert.equal(redactedFile(plan, clean).text, '<cib admin_epoch="0" exit-reason="******"/>');
+});
+
+test("a secret in the kept state of a node is redacted from texts while the history has it", () => {
+  const value = JSON.stringify({ incarnation: 1, boot: "", services: [], attributes: [["repl_password", "kiwi-1"]] });
+  const record = { name: "nvpair", attributes: { id: "kept", name: KEPT_STATE, value }, children: [] };
+  const removal = past({ operation: "create", path: [{ name: "instance_attributes" }], position: 0, element: record });
+  assert.equal(following({}, [removal]).secrets.redact("login with kiwi-1"), "login with ******");
 });
