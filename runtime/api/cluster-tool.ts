@@ -12,6 +12,7 @@ import type { EditResult } from "../model/edits/plan.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { nowMs } from "../os/clock.ts";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { orThrow, refused, SystoleError } from "../os/errors.ts";
 import { environmentFor } from "../os/programs/environment.ts";
 import { withClusterProperties } from "../pacemaker-tools/cib/presentation.ts";
@@ -20,8 +21,10 @@ import type { Placement } from "../pacemaker-tools/tool.ts";
 import { loadTool } from "../pacemaker-tools/tools.ts";
 import { releaseFile } from "../plugin-host/release.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import { validateAttributeName } from "../services/attributes/validate.ts";
 import type { Caller } from "./access.ts";
 import type { ApiHandlers } from "./server.ts";
+import { takeTurn } from "./turns.ts";
 import type { ViewFormation } from "./view-formation.ts";
 
 /** About 200 resources on three nodes, for which a status takes some tens of milliseconds. */
@@ -32,6 +35,9 @@ const PROCESS_TIMEOUT_MS = 60_000;
 const CONFLICT_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 100;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
+
+/** Each is a whole Node.js, so a burst of calls waits instead of exhausting the memory. */
+const processes = concurrencyLimit(16);
 
 interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list"> {
   readonly host: NodeHost;
@@ -56,6 +62,7 @@ export async function runClusterTool(
 ): Promise<ApiResult<"cluster-tool">> {
   const { name, quick = false } = params;
   const tool = await loadTool(name);
+  await takeTurn();
   const args = params.words.map(fromHex);
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
   // Earlier releases offered this method to agents only.
@@ -63,7 +70,7 @@ export async function runClusterTool(
   const call = tool(name, args);
   if (!runsInNode(call.placement, isAgent, deps.host.cib)) {
     if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
-    return runInProcess([name, ...args], resource, deps.config.socket);
+    return processes(() => runInProcess([name, ...args], resource, deps.config.socket));
   }
   const agent = isAgent ? agentAuthor(resource ?? name, deps.config.self.name) : undefined;
   let [out, err] = ["", ""];
@@ -74,6 +81,7 @@ export async function runClusterTool(
     printError: (text) => (err += text),
     localNode: async () => {
       await deps.formation.settled();
+      await takeTurn();
       return localNode(deps, { caller, agent });
     },
     listPlugins: async () => await deps["plugin-list"]({}, caller),
@@ -138,9 +146,16 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
     name: config.self.name,
     nodes: config.nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),
     quorate,
-    report: async () => await status({}, caller),
+    report: async () => {
+      const report = await status({}, caller);
+      await takeTurn();
+      return report;
+    },
     pendingAttribute: (name) => host.pendingAttribute(name),
     setAttribute: async (node, name, value, dampeningMs, increment) => {
+      const invalid = validateAttributeName(name);
+      if (invalid !== undefined) throw refused({ relayed: "bad-value" }, invalid);
+
       // A local attribute is resent to each coordinator until it is in the CIB, so an agent need not wait.
       if (node === config.self.name && increment === undefined && (agent !== undefined || !quorate))
         return host.attribute(name, value, dampeningMs);

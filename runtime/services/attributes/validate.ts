@@ -8,15 +8,17 @@ import type { ServiceRequest } from "../messages.ts";
 export function validateAttributeRequest(request: ServiceRequest): string | undefined {
   if (request.request !== "attribute") return undefined;
   const { node, name, value } = request;
-  return validateLength("a node", node) ?? validateAttribute(name, value);
-}
-
-export function validateAttribute(name: string, value: string | null): string | undefined {
   return (
-    validateLength("an attribute", name) ??
+    validateLength("a node", node) ??
+    validateAttributeName(name) ??
     validateValue("The name", name) ??
     validateValue(`The value of ${name}`, value ?? "")
   );
+}
+
+/** A coordinator of an older release would drop the update. */
+export function validateAttributeName(name: string): string | undefined {
+  return validateLength("an attribute", name);
 }
 
 function validateLength(owner: string, { length }: string): string | undefined {
