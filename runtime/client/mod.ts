@@ -117,6 +117,7 @@ function resourceOperations(session: Session) {
       restart: control.restartResources.bind(null, session),
       setManaged: control.setManaged.bind(null, session),
       cleanup: control.cleanupResources.bind(null, session),
+      release: control.releaseResource.bind(null, session),
       move: moveResource.bind(null, session),
       clear: clearResource.bind(null, session),
       group: update.groupResources.bind(null, session),

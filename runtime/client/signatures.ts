@@ -69,6 +69,7 @@ export const SIGNATURES = {
     restart: ["selector, options", selector, options({ ignoreFailedReload: flag })],
     setManaged: ["selector, managed", selector, flag],
     cleanup: ["selector, signal", optional(selector), optional(signal)],
+    release: ["id, node", text, optional(text)],
     move: ["id, options", text, optional(strict({ to: text, from: text, promoted: flag, lifetime: text }))],
     clear: ["id, node", text, optional(text)],
     group: ["group, ids", group, texts],

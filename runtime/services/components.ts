@@ -65,6 +65,7 @@ export class Components {
       digest,
       nextCallId,
       injectedBug,
+      recorded: config.recorded,
       gatherMonitors: config.gatherMonitors === true,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });

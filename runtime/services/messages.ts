@@ -71,8 +71,8 @@ export type ServiceMessage =
       /** Those without a result. For a recurring one, only the first result counts. */
       readonly operations: readonly Operation[];
     }
-  /** Clears a resource's history (cleanup), so that it is probed again. */
-  | { readonly type: "history-clear"; readonly resource: string }
+  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
+  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
   /** A device call delegated by the coordinator. */
   | { readonly type: "device-call"; readonly call: DeviceCall }
   | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }
@@ -121,6 +121,8 @@ export type ServiceRequest =
       readonly node?: string;
       /** `monitor_10000`: the fail counts of other operations remain. Since feature level 5. */
       readonly operation?: string;
+      /** Also forgets the start records. Since feature level 6. */
+      readonly release?: true;
       readonly who: string;
     }
   | {

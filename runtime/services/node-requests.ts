@@ -10,10 +10,19 @@ import { refuseKeepServices } from "./controller/maintenance/kept-services.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import type { Router } from "./router.ts";
+import { RELEASE_LEVEL } from "./start-records/reported.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
 
 type RequestRouter = Pick<Router, "kernel" | "post">;
+
+const RELEASE_TOO_NEW =
+  "A member runs an older version of Systole, which cannot release a resource. Upgrade all nodes first.";
+
+function isReleaseTooNew(request: CoordinatorRequest, standing: QuorumState | undefined): boolean {
+  if (request.request !== "cleanup" || request.release !== true) return false;
+  return standing?.view.members.some(({ featureLevel }) => featureLevel < RELEASE_LEVEL) === true;
+}
 
 export class NodeRequests {
   readonly #config: Pick<NodeMachineConfig, "self" | "nodes">;
@@ -52,6 +61,8 @@ export class NodeRequests {
       refuse("no-coordinator", "The cluster has not formed a view yet. Ask again in a moment.");
     } else if (this.#pending.size + this.#attributes.size >= MAX_PENDING_REQUESTS) {
       refuse("busy", `${MAX_PENDING_REQUESTS} requests are already pending. Try again later.`);
+    } else if (isReleaseTooNew(request, standing)) {
+      refuse("node-too-old", RELEASE_TOO_NEW);
     } else if (request.request === "attribute") {
       const owner = this.#config.nodes.find(({ name }) => name === request.node)?.id;
       this.#attributes.submit(request, owner, standing, nowMs);
@@ -69,6 +80,11 @@ export class NodeRequests {
     }
     if (request.request === "attribute") {
       this.#setAttribute(from, request);
+      return;
+    }
+    // An older node may have joined since the request was sent.
+    if (isReleaseTooNew(request, this.#router.kernel.standing)) {
+      this.respond(from, request.id, { outcome: "refused", code: "node-too-old", reason: RELEASE_TOO_NEW });
       return;
     }
     if (request.request === "cleanup")

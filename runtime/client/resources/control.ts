@@ -9,8 +9,10 @@ import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import { RELEASE_LEVEL } from "../../services/start-records/reported.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import { Change } from "../change/change.ts";
+import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
 import { isActive } from "./state.ts";
 
@@ -82,6 +84,19 @@ export async function cleanupResources(
   for (const resource of resources)
     texts.push(await sendRequest(session, { request: "cleanup", ...given({ node, resource }) }, signal));
   return texts.join("\n");
+}
+
+/**
+ * Makes the nodes forget that they have started a resource, without stopping it. One that is still configured is probed again. `nodeName` limits that to
+ * one node. Returns a summary.
+ */
+export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
+  refuseOlderNodes(await membersBelow(session, RELEASE_LEVEL), "release a resource", "Upgrade all nodes first.");
+
+  const { cib } = await queryCib(session);
+  const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
+  if (!isOrphan(cib, id)) orThrow(findResource(cib, id));
+  return await sendRequest(session, { request: "cleanup", resource: id, release: true, ...given({ node }) });
 }
 
 /** An orphan is no longer configured, but still runs or has failed. */

@@ -305,8 +305,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #release(id: string): void {
     const managed = this.#resources.get(id);
     const resource = this.#unobserved.get(id);
-    const action = managed?.running?.run.operation.action ?? "monitor";
-    if (resource === undefined || action !== "monitor") return;
+    if (resource === undefined || (managed?.running && endsRecurring(managed.running.run.operation))) return;
 
     this.#unobserved.delete(id);
     if (managed !== undefined) managed.active = false;

@@ -71,7 +71,8 @@ function call(
     parameters,
     meta: {},
     timeoutMs,
-    intervalMs: 0,
+    // A probe would record the parameters, and later calls would get those.
+    intervalMs: verb === "monitor" ? 10_000 : 0,
   });
 }
 
@@ -183,7 +184,7 @@ test("invalid parameters are not-configured; a started resource can still be sto
   assert.notEqual((await call("stop", {}, { id: "w" })).outcome, "error");
   assert.equal((await call("start", { does: "running" }, { id: "w" })).outcome, "done");
   assert.deepEqual(await call("stop", {}, { id: "w" }), { outcome: "done" });
-  // The monitor that verifies a stop uses the stop's parameters; a recurring monitor reports the invalid ones.
+  // It is monitored with the parameters of its start until a probe has seen it stopped.
   assert.equal((await call("monitor", {}, { id: "w" })).outcome, "state");
   const never = await call("stop", {}, { id: "never", type: "no-such" });
   assert.ok(never.outcome === "state" && never.state === "stopped");

@@ -44,15 +44,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (ids: readonly string[], options: ManyFlags) => (await handlers()).stopResources(io, options, ids)),
     ...editVerbs(io),
     ...moveVerbs(io),
-    withSelectionFlags(
-      nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
-        "systole resource cleanup web",
-        "systole resource cleanup --node node2",
-      ]),
-      "only on this node",
-    ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
-      (await handlers()).cleanupResources(io, options, ids),
-    ),
+    ...recoveryVerbs(io),
     planVerb(
       "debug-start",
       "clear the failures of a stopped resource, have the cluster start it, and show what its agent does",
@@ -69,6 +61,28 @@ export function resourceCommand(io: CliIo): Command {
         await explainResource(io, options, id);
       }),
   ]);
+}
+
+function recoveryVerbs(io: CliIo): Command[] {
+  return [
+    withSelectionFlags(
+      nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
+        "systole resource cleanup web",
+        "systole resource cleanup --node node2",
+      ]),
+      "only on this node",
+    ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
+      (await handlers()).cleanupResources(io, options, ids),
+    ),
+    nodeVerb("release", "forget that a resource was started, without stopping it; it can then run twice", [
+      "systole resource release old-web",
+    ])
+      .argument("<resource>", "its id; usually that of a deleted resource")
+      .option("--node <node>", "only on this node")
+      .action(async (id: string, options: SessionOptions & SelectionFlags) =>
+        (await handlers()).releaseResource(io, options, id),
+      ),
+  ];
 }
 
 function moveVerbs(io: CliIo): Command[] {

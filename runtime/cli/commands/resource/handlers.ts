@@ -65,3 +65,8 @@ export async function cleanupResources(io: CliIo, options: ManyFlags, ids: reado
   );
   printResult(io, options, { summary }, summary);
 }
+
+export async function releaseResource(io: CliIo, options: ManyFlags, id: string): Promise<void> {
+  const summary = await withClient(io, options, (session) => control.releaseResource(session, id, options.node));
+  printResult(io, options, { summary }, summary);
+}

@@ -93,7 +93,8 @@ async function resultOf(does: string, parameters: Readonly<Record<string, string
     parameters: { url: "http://nowhere.invalid/", does, ...parameters },
     meta: {},
     timeoutMs: 120_000,
-    intervalMs: 0,
+    // A probe would record the parameters, and later calls would get those.
+    intervalMs: 10_000,
   });
   return "reason" in outcome ? (outcome.reason ?? "") : outcome.outcome;
 }

@@ -69,7 +69,8 @@ async function createHarness(t: {
       parameters,
       meta: {},
       timeoutMs,
-      intervalMs: 0,
+      // A probe would record the parameters, and later calls would get those.
+      intervalMs: verb === "monitor" ? 10_000 : 0,
     });
   };
   assert.equal((await perform("monitor")).outcome, "state");

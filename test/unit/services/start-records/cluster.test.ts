@@ -1,0 +1,188 @@
+// Tests whole clusters whose nodes keep start records: no change of the configuration, cleanup or restart leads to a second copy or a fence.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { Cluster } from "../cluster.ts";
+import { Machine } from "./machine.ts";
+
+const PLUGIN = `class="ocf" provider="systole" type="plugin"`;
+const SCRIPT = `class="ocf" provider="lab" type="script"`;
+const SETTLE_MS = 20_000;
+
+function primitive(id: string, agent = SCRIPT, port = "1"): string {
+  const parameters = `<instance_attributes id="${id}-a"><nvpair id="${id}-p" name="port" value="${port}"/></instance_attributes>`;
+  return `<primitive id="${id}" ${agent}>${parameters}</primitive>`;
+}
+
+/** Resources prefer the node `home`. */
+function configuration(resources: string, home: string, options: Readonly<Record<string, string>> = {}): string {
+  const pairs = Object.entries(options).map(
+    ([name, value]) => `<nvpair id="${name}" name="${name}" value="${value}"/>`,
+  );
+  const nodes = [1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`);
+  return `<crm_config><cluster_property_set id="o">${pairs.join("")}</cluster_property_set></crm_config><nodes>${nodes.join("")}</nodes>
+    <resources><primitive id="power" class="stonith" type="systole:dummy"/>${resources}</resources>
+    <constraints><rsc_location id="home" rsc-pattern=".*" node="${home}" score="10"/></constraints>
+    <rsc_defaults><meta_attributes id="d"><nvpair id="s" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>`;
+}
+
+class Rig extends Cluster {
+  readonly machines = new Map(["n1", "n2", "n3"].map((name) => [name, new Machine()]));
+  /** `start db n3`, with the time at which the call began. */
+  readonly changes: { readonly what: string; readonly atMs: number }[] = [];
+
+  constructor(...args: Parameters<typeof configuration>) {
+    super(3, configuration(...args));
+    this.recordedOn = (id) => this.machine(`n${id}`).records.resources();
+    this.onAgentCall = (node, call) => {
+      if (call.verb !== "monitor")
+        this.changes.push({ what: `${call.verb} ${call.resource.id} ${node}`, atMs: this.nowMs });
+      return this.machine(node).call(call);
+    };
+    this.start(1, 2, 3);
+    this.view([1, 2, 3]);
+    this.run(SETTLE_MS);
+    this.changes.length = 0;
+  }
+
+  machine(name: string): Machine {
+    return this.machines.get(name) ?? assert.fail(name);
+  }
+
+  get services(): string[] {
+    return [...this.machines].flatMap(([name, { services }]) => [...services].map((service) => `${service} ${name}`));
+  }
+
+  get done(): string[] {
+    return this.changes.map(({ what }) => what);
+  }
+
+  /** The time between the first two changes. */
+  get gapMs(): number {
+    const [first, second] = this.changes;
+    return (second?.atMs ?? 0) - (first?.atMs ?? 0);
+  }
+
+  configure(...args: Parameters<typeof configuration>): void {
+    const element = parseXml(`<configuration>${configuration(...args)}</configuration>`);
+    const id = `change ${this.nowMs}`;
+    this.input(1, {
+      type: "change",
+      request: { id, who: "test", why: "", edits: [{ edit: "replace-configuration", element }] },
+    });
+    this.run(SETTLE_MS);
+    assert.equal(this.answers.get(id)?.outcome, "done");
+  }
+
+  cleanUp(more: { resource?: string; release?: true } = {}): void {
+    this.input(1, { type: "request", request: { id: "cleanup", request: "cleanup", who: "test", ...more } });
+  }
+
+  /** All processes crash and start again; the services keep running. */
+  restartAll(): void {
+    for (const machine of this.machines.values()) machine.restart();
+    this.start(1, 2, 3);
+    this.view([1, 2, 3]);
+    this.run(SETTLE_MS);
+  }
+}
+
+for (const [from, to, service] of [
+  [PLUGIN, SCRIPT, "script:1 n3"],
+  [SCRIPT, PLUGIN, "plugin:1 n3"],
+] as const) {
+  test(`a change of the agent to ${service} restarts the service, and fences nobody`, () => {
+    const rig = new Rig(primitive("db", from), "n3");
+    rig.configure(primitive("db", to), "n3");
+    assert.deepEqual([rig.done, rig.services, rig.actions], [["stop db n3", "start db n3"], [service], []]);
+  });
+}
+
+for (const [name, agent] of Object.entries({ "the same agent": SCRIPT, "another agent": PLUGIN })) {
+  test(`a renamed service with ${name} starts when the old one has stopped`, () => {
+    const rig = new Rig(primitive("old"), "n3");
+    rig.agentMs.set("stop old", 3000);
+    rig.configure(primitive("new", agent), "n2");
+    assert.deepEqual(rig.done, ["stop old n3", "start new n2"]);
+    assert.ok(rig.gapMs >= 3000);
+  });
+}
+
+test("a renamed service does not start while the old one has failed to stop, until that is released", () => {
+  const options = { "stonith-enabled": "false" };
+  const rig = new Rig(primitive("old"), "n3", options);
+  rig.featureLevel = 6;
+  rig.view([1, 2, 3]);
+  rig.machine("n3").override = ({ resource }) => ({
+    outcome: { outcome: "exit", code: resource.id === "old" ? 1 : 7, reason: "" },
+  });
+  rig.configure(primitive("new"), "n2", options);
+  rig.cleanUp();
+  rig.run(SETTLE_MS);
+  assert.deepEqual(rig.services, ["script:1 n3"]);
+
+  rig.cleanUp({ resource: "old", release: true });
+  rig.run(SETTLE_MS);
+  assert.deepEqual([rig.services, rig.machine("n3").records.resources()], [["script:1 n2", "script:1 n3"], []]);
+});
+
+test("a release is refused while a member cannot carry it out", () => {
+  const rig = new Rig(primitive("db"), "n3");
+  rig.cleanUp({ resource: "db", release: true });
+  rig.run(SETTLE_MS);
+  assert.equal(rig.answers.get("cleanup")?.outcome, "refused");
+});
+
+test("a failover does not wait for the stop of an unrelated orphan", () => {
+  const rig = new Rig(primitive("old", PLUGIN), "n3");
+  rig.configure(primitive("old", PLUGIN) + primitive("db"), "n2");
+  rig.agentMs.set("stop old", 15_000);
+  rig.after(1000, () => {
+    rig.kill(2);
+    rig.view([1, 3]);
+  });
+  rig.changes.length = 0;
+  rig.configure(primitive("db"), "n2");
+  assert.match(rig.done[1] ?? "", /^start db/);
+  assert.ok(rig.gapMs < 5000);
+});
+
+for (const [name, forget] of Object.entries({
+  "a cleanup": (rig: Rig) => rig.cleanUp(),
+  "a crash of all processes": (rig: Rig) => rig.restartAll(),
+})) {
+  test(`an orphan that was left running is still known after ${name}`, () => {
+    const rig = new Rig(primitive("old"), "n3");
+    rig.configure("", "n3", { "stop-orphan-resources": "false" });
+    forget(rig);
+    rig.run(SETTLE_MS);
+    assert.deepEqual(rig.done, []);
+    rig.configure("", "n3");
+    assert.deepEqual([rig.done, rig.services, rig.xml(1).includes('id="old"')], [["stop old n3"], [], false]);
+  });
+}
+
+test("without probes, a service starts no second time after a crash of all processes", () => {
+  const options = { "enable-startup-probes": "false" };
+  const rig = new Rig(primitive("db"), "n3", options);
+  rig.configure(primitive("db"), "n2", options);
+  rig.restartAll();
+  assert.deepEqual([rig.done, rig.services], [[], ["script:1 n3"]]);
+});
+
+test("without probes, a service starts no second time when the coordinator is lost during a cleanup", () => {
+  const options = { "enable-startup-probes": "false" };
+  const rig = new Rig(primitive("db"), "n3", options);
+  rig.configure(primitive("db"), "n2", options);
+  rig.beforeEffect = (node, effect) => {
+    const isLost = node === 1 && effect.type === "send" && effect.message.type !== "history-clear";
+    if (isLost) rig.kill(1);
+    return isLost;
+  };
+  rig.cleanUp();
+  rig.run(100);
+  rig.view([2, 3]);
+  rig.run(SETTLE_MS);
+  assert.deepEqual([rig.done, rig.services], [[], ["script:1 n3"]]);
+});
