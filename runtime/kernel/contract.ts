@@ -28,6 +28,8 @@ export interface KernelConfig extends BugInjection {
   readonly guard?: ReplicationDeps["guard"];
   /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
+  /** Merges what the members' own node states say of the whole cluster into the status of a new view. Default: nothing. */
+  readonly mergeStatus?: (status: Element, nodeStates: readonly Element[], nowMs: number) => Element;
   /** A slower disk counts as failed, and the node exits. Default 2,000. */
   readonly persistTimeoutMs?: number;
   /** A member whose main thread hangs stops its heartbeats after this time. */

@@ -82,6 +82,7 @@ export const EVENT_CODES = [
   "person",
   "roster",
   "status-lost",
+  "ticket-expired",
   // Transitions and resources
   "because",
   "begins",

@@ -43,6 +43,7 @@ export type InjectedBug =
   | "status-not-rebuilt"
   | "survivor-does-not-wait"
   | "survivor-unnoticed"
+  | "tickets-not-merged"
   | "tie-broken-by-each"
   | "unseen-node-taken-as-down"
   | "wait-for-all-ignored"

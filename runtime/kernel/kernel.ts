@@ -245,6 +245,7 @@ class NodeKernel implements Kernel {
       carried: this.#carried,
       quorum: this.#config.quorum,
       mergeNodeState: this.#config.mergeNodeState ?? ((recorded) => recorded),
+      mergeStatus: this.#config.mergeStatus,
       digestOf: this.#digestOf,
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,

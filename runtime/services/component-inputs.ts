@@ -12,6 +12,7 @@ import type { FencerInput } from "./fencer/fencer.ts";
 import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
 import type { UntimedEvent } from "./node-events.ts";
 import type { RosterInput } from "./roster/roster.ts";
+import type { TicketsInput } from "./tickets/tickets.ts";
 import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
 
 export interface RouterDeps {
@@ -35,13 +36,15 @@ export type ComponentInput =
   | { readonly part: "alerts"; readonly input: AlertsInput }
   | { readonly part: "arbiter"; readonly input: ArbiterMonitorInput }
   | { readonly part: "watchdogs"; readonly input: WatchdogsInput }
-  | { readonly part: "roster"; readonly input: RosterInput };
+  | { readonly part: "roster"; readonly input: RosterInput }
+  | { readonly part: "tickets"; readonly input: TicketsInput };
 
 /** The components that request CIB changes. */
-export type Requester = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
+export type Requester = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster" | "tickets";
 
 /** In tick order. */
 export const COMPONENTS = [
+  "tickets",
   "kernel",
   "executor",
   "fencer",

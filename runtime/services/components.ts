@@ -1,9 +1,11 @@
 // Constructs the state machines that make up a node. router.ts routes between them.
 
 import type { Element } from "../kernel/cib/element.ts";
+import type { ProposedChange } from "../kernel/cib/replication.ts";
 import { isBugInjected } from "../kernel/injected-bug.ts";
 import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
+import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { Alerts } from "./alerts/alerts.ts";
@@ -21,6 +23,7 @@ import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
+import { Tickets } from "./tickets/tickets.ts";
 import { Watchdogs } from "./watchdog/watchdogs.ts";
 
 export class Components {
@@ -33,10 +36,13 @@ export class Components {
   readonly arbiter: ArbiterMonitor;
   readonly watchdogs: Watchdogs;
   readonly roster: RosterService;
+  readonly tickets: Tickets;
   readonly config: NodeMachineConfig;
   readonly rules: RuleClock;
   /** The component that awaits each change, by request id. Other changes were requested from outside. */
   readonly requesters = new Map<string, Requester>();
+  /** The time of the current step. */
+  protected nowMs = 0;
   readonly #name: string;
   #lastCallId: number;
 
@@ -47,14 +53,14 @@ export class Components {
     this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
     const nextCallId = () => this.nextCallId();
     const digest = cachingDigest(md5Hex);
+    this.tickets = new Tickets(config);
     this.kernel = createKernel(
       {
         ...config.kernel,
         self,
         mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
-        // Changes requested by a component of the coordinator itself bypass the guard.
-        guard: (change) =>
-          change.from === self && this.requesters.has(change.request.id) ? change.next : guardChange(config, change),
+        mergeStatus: (status, nodeStates, nowMs) => this.tickets.merge(status, nodeStates, nowMs),
+        guard: (change) => this.#admit(change),
       },
       initial,
     );
@@ -111,6 +117,13 @@ export class Components {
     this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, injectedBug }, this.kernel.cib);
   }
 
+  /** Changes requested by a component of the coordinator itself bypass the guard. */
+  #admit(change: ProposedChange): Element | ConfigurationProblem {
+    const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
+    const next = isOwn ? change.next : guardChange(this.config, change);
+    return "code" in next ? next : this.tickets.admit({ ...change, next }, this.nowMs);
+  }
+
   /** Ids for agent and device calls, unique across all incarnations of the node. */
   nextCallId(): number {
     this.#lastCallId += 1;
@@ -129,6 +142,7 @@ export class Components {
       this.arbiter.deadlineMs(),
       this.watchdogs.deadlineMs(),
       this.roster.deadlineMs(),
+      this.tickets.deadlineMs(),
     );
   }
 

@@ -17,6 +17,7 @@ import type {
 import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
+import type { SaveTickets } from "./tickets/snapshot.ts";
 
 export interface Operation {
   /** Pacemaker's transition key: `ACTION:TRANSITION:TARGET_RC:UUID`; also the operation's identity. */
@@ -228,7 +229,8 @@ export type NodeInput =
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   | WatchdogReport
   | RosterHostInput
-  | { readonly type: "wall-clock"; readonly epochMs: number }
+  /** `stalledMs`: how far the machine's time is behind the monotonic clock, because it excludes stalls. */
+  | { readonly type: "wall-clock"; readonly epochMs: number; readonly stalledMs?: number }
   /** A local agent sets an attribute of this node, such as its promotion score; null removes it. */
   | {
       readonly type: "attribute";
@@ -262,6 +264,7 @@ export type NodeEffect =
   | WatchdogOrder
   | SbdSlotOrder
   | RosterHostEffect
+  | SaveTickets
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }
   /** For API clients and the live view. */

@@ -7,6 +7,7 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
+import type { TicketSnapshot } from "./tickets/snapshot.ts";
 
 export interface NodeMachineConfig extends BugInjection {
   readonly self: NodeId;
@@ -30,6 +31,8 @@ export interface NodeMachineConfig extends BugInjection {
   readonly boot?: string | undefined;
   /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
   readonly recorded?: readonly ResourceIdentity[];
+  /** The tickets that the last incarnation has saved. */
+  readonly tickets?: TicketSnapshot | undefined;
   /** This node's release, for the status. */
   readonly version?: string | undefined;
   /** The wall clock at the start; updated by the input `wall-clock`. */

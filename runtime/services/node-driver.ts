@@ -45,6 +45,7 @@ export class NodeDriver {
   #confirmId = 0;
   #heldSinceMs: number | undefined;
   #wallAheadMs = Number.NEGATIVE_INFINITY;
+  #stalledMs = 0;
 
   constructor(options: NodeDriverOptions) {
     const { machine, perform, onBug, timers, clock, mainSilenceMs } = options;
@@ -86,10 +87,13 @@ export class NodeDriver {
 
   /** Call regularly, and first after a pause. */
   turn(epochMs: number): void {
-    const wallAheadMs = epochMs - this.#options.clock.nowMs();
-    if (Math.abs(wallAheadMs - this.#wallAheadMs) > WALL_CLOCK_STEP_MS) {
+    const { clock, timers } = this.#options;
+    const nowMs = clock.nowMs();
+    const [wallAheadMs, stalledMs] = [epochMs - nowMs, timers.nowMs() - nowMs];
+    if (Math.max(Math.abs(wallAheadMs - this.#wallAheadMs), stalledMs - this.#stalledMs) > WALL_CLOCK_STEP_MS) {
       this.#wallAheadMs = wallAheadMs;
-      this.#driver.input({ type: "wall-clock", epochMs });
+      this.#stalledMs = stalledMs;
+      this.#driver.input({ type: "wall-clock", epochMs, stalledMs });
     } else this.#driver.wake();
   }
 

@@ -250,7 +250,7 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "controller", input: { type: "tick" } });
         break;
       case "wall-clock":
-        this.#setClock(input.epochMs);
+        this.#setClock(input.epochMs, input.stalledMs);
         break;
       case "attribute":
         this.#setOwnAttribute(input.name, input.value, input.dampeningMs ?? 0);
@@ -263,12 +263,14 @@ class ClusterNode implements NodeMachine {
 
   #change(request: ChangeRequest): void {
     const outcome = refusalForOlderCoordinator(request, this.#router.kernel, this.#config.kernel.validateConfiguration);
-    if (outcome === undefined) this.#router.post({ part: "kernel", input: { type: "change", request } });
+    const dated = this.#router.tickets.dated(request, this.#nowMs);
+    if (outcome === undefined) this.#router.post({ part: "kernel", input: { type: "change", request: dated } });
     else this.#emit({ type: "change-answer", requestId: request.id, outcome });
   }
 
-  #setClock(epochMs: number): void {
+  #setClock(epochMs: number, stalledMs = 0): void {
     this.#epochOffsetMs = epochMs - this.#nowMs;
+    this.#router.post({ part: "tickets", input: { type: "wall-clock", epochMs, stalledMs } });
     for (const part of ["kernel", "controller", "executor", "fencer", "alerts", "arbiter"] as const) {
       this.#router.post({ part, input: { type: "wall-clock", epochMs } });
     }
@@ -278,7 +280,7 @@ class ClusterNode implements NodeMachine {
     const events = viewEvents(view, this.#previousView, detectedAfterMs, (id) => this.#nameOf(id));
     for (const event of events) this.#report(event);
     this.#previousView = view;
-    this.#router.updateOwnState();
+    this.#router.updateOwnState(this.#nowMs);
     this.#router.post({ part: "kernel", input: { type: "view", view } });
     this.#router.post({ part: "fencer", input: { type: "members", members: view.members, gone: view.departures } });
     this.#remoteCalls.viewChanged(view);

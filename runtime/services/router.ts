@@ -22,6 +22,7 @@ import { HeldChanges } from "./held-changes.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
 import type { RosterEffect } from "./roster/roster.ts";
+import type { TicketsEffect, TicketsInput } from "./tickets/tickets.ts";
 import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
 /** Loop guard. */
@@ -37,7 +38,6 @@ export class Router extends Components {
   #isQuiet = true;
   /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
   readonly #startedEmpty: boolean;
-  #nowMs = 0;
   /** Incarnations that were read as off but are alive, and have not been notified yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
@@ -64,7 +64,7 @@ export class Router extends Components {
 
   /** Delivers until the queue is empty. */
   settle(nowMs: number): void {
-    this.#nowMs = nowMs;
+    this.nowMs = nowMs;
     if (nowMs >= (this.rules.deadlineMs() ?? Number.POSITIVE_INFINITY)) this.#checkRules();
     for (let count = 0; this.#queue.length > 0; ) {
       const batch = this.#queue;
@@ -92,7 +92,7 @@ export class Router extends Components {
   }
 
   #deliver(item: ComponentInput): void {
-    const nowMs = this.#nowMs;
+    const nowMs = this.nowMs;
     switch (item.part) {
       case "kernel":
         this.#stepKernel(this.#heldChanges.admit(item.input, this.controller.holdsChanges));
@@ -124,22 +124,30 @@ export class Router extends Components {
       case "roster":
         for (const effect of this.roster.step(item.input, nowMs)) this.#fromRoster(effect);
         break;
+      case "tickets":
+        this.#stepTickets(item.input);
+        break;
     }
   }
 
   #stepKernel(inputs: readonly KernelInput[]): void {
-    for (const input of inputs) for (const effect of this.kernel.step(input, this.#nowMs)) this.#fromKernel(effect);
+    for (const input of inputs) for (const effect of this.kernel.step(input, this.nowMs)) this.#fromKernel(effect);
+  }
+
+  /** A CIB is delivered at once: its tickets must be saved before anybody hears of them, and checked before anything is activated. */
+  #stepTickets(input: TicketsInput): void {
+    for (const effect of this.tickets.step(input, this.nowMs)) this.#fromTickets(effect);
   }
 
   #broadcastCib(cib: Element): void {
-    const input = { type: "cib", cib, moment: this.rules.momentAt(this.#nowMs) } as const;
+    const input = { type: "cib", cib, moment: this.rules.momentAt(this.nowMs) } as const;
     for (const part of ["watchdogs", "controller", "fencer", "attributes", "alerts", "arbiter", "roster"] as const)
       this.post({ part, input });
   }
 
   /** Redistributes the CIB when a date rule has changed its result. */
   #checkRules(): void {
-    if (this.rules.read(this.kernel.cib, this.#nowMs)) this.#broadcastCib(this.kernel.cib);
+    if (this.rules.read(this.kernel.cib, this.nowMs)) this.#broadcastCib(this.kernel.cib);
   }
 
   #fromKernel(effect: KernelEffect): void {
@@ -154,12 +162,14 @@ export class Router extends Components {
         this.#deps.emit(toPluginCall(effect));
         break;
       case "cib":
+        this.#stepTickets({ type: "cib", cib: effect.cib });
         this.#deps.emit({ type: "cib", cib: effect.cib });
-        this.rules.read(effect.cib, this.#nowMs);
+        this.rules.read(effect.cib, this.nowMs);
         this.#broadcastCib(effect.cib);
         break;
       case "standing":
         this.#deps.emit(effect);
+        this.#stepTickets(effect);
         this.#setQuorumState(effect.standing);
         break;
       case "answer":
@@ -193,7 +203,7 @@ export class Router extends Components {
 
   /** Tells the executor whether it may activate resources. */
   #openGate({ established, primary }: QuorumState): void {
-    const allowed = this.watchdogs.gate(established ? primary : undefined);
+    const allowed = this.watchdogs.gate(established ? primary && !this.tickets.isOverstated : undefined);
     this.post({ part: "executor", input: { type: "activation", allowed } });
   }
 
@@ -369,6 +379,13 @@ export class Router extends Components {
     else this.#deps.selfTerminate(effect.code, effect.text, true);
   }
 
+  #fromTickets(effect: TicketsEffect): void {
+    if (effect.type === "save-tickets") this.#deps.emit(effect);
+    else if (effect.type === "change") this.#change("tickets", { ...effect, thisViewOnly: true });
+    else if (effect.type === "event") this.#deps.report(effect.event);
+    else if (this.kernel.standing !== undefined) this.#openGate(this.kernel.standing);
+  }
+
   /** Withdraws the watchdog promise if services would keep running. Returns true if there is one to withdraw. */
   withdrawPromise(): boolean {
     const mustWait = this.watchdogs.isReliedOn && !this.executor.isQuiet;
@@ -382,8 +399,11 @@ export class Router extends Components {
     else this.post({ part: "kernel", input: { type: "arbiter-outcome", id: input.id, outcome: input.outcome } });
   }
 
-  /** Gives the kernel this node's history, pending operations and attributes for the next state exchange. */
-  updateOwnState(): void {
-    this.post({ part: "kernel", input: { type: "node-state", element: this.ownState } });
+  /** Gives the kernel this node's history, pending operations, attributes and tickets for the next state exchange. */
+  updateOwnState(nowMs: number): void {
+    this.post({
+      part: "kernel",
+      input: { type: "node-state", element: this.tickets.contribute(this.ownState, nowMs) },
+    });
   }
 }

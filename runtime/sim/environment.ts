@@ -18,6 +18,7 @@ import type {
 } from "../services/calls.ts";
 import type { NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { RosterOrder } from "../services/roster/contract.ts";
+import type { TicketSnapshot } from "../services/tickets/snapshot.ts";
 import type { Clock } from "./clock.ts";
 import type { MessageCodec } from "./codec.ts";
 import type { Disk } from "./disk.ts";
@@ -78,6 +79,8 @@ export interface SimMachine extends NodeFacts {
   readonly sinks: SinkHost | undefined;
   /** Absent: its files list all nodes, and never change. */
   readonly settings?: SettingsHost;
+  /** Absent: its tickets do not survive the process. */
+  saveTickets?(snapshot: TicketSnapshot): void;
   switchPower(power: "on" | "off", why: string): void;
   /** `clean`: it left the cluster first. */
   processEnds(clean: boolean, why: string): void;

@@ -293,6 +293,9 @@ export class Process implements ProcessFacts {
       case "roster":
         this.#computer.settings?.perform(effect);
         return;
+      case "save-tickets":
+        this.#computer.saveTickets?.(effect.snapshot);
+        return;
       case "disturbing-plan":
         return;
       case "leave":

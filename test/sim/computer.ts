@@ -3,7 +3,9 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
+import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
+import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
@@ -47,6 +49,7 @@ export class Computer implements NodeFacts {
   /** Generation of the scheduled start, so that an outdated one does nothing. */
   #plan = 0;
   boots = 0;
+  tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
   /** An operator has uninstalled Systole and removed the node from the files. */
@@ -117,6 +120,7 @@ export class Computer implements NodeFacts {
       this.#plan += 1;
     } else {
       this.boots += 1;
+      this.tickets = { records: this.tickets.records.map(afterReboot), atMs: 0 };
       this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
       this.startAfter(this.random.exponential(BOOT_MS));
@@ -159,6 +163,10 @@ export class Computer implements NodeFacts {
   reboot(why: string): void {
     this.switchPower("off", why);
     this.switchPower("on", "again");
+  }
+
+  saveTickets(snapshot: TicketSnapshot): void {
+    this.tickets = snapshot;
   }
 
   /** `systole restore --overwrite`. It is carried out before the next start, and repeated if the disk or the power fails. */

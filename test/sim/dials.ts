@@ -90,6 +90,7 @@ export const OPERATION_KINDS = [
   "member-remove",
   "member-edit",
   "key-change",
+  "ticket",
   "count-attribute",
 ] as const;
 

@@ -71,6 +71,16 @@ const restartsOfAll = (dials: Dials): Dials => ({
   restartMs: 3_000,
 });
 
+/** Tickets change all the time, while nodes are cut off and all start again. */
+const ticketsAndRestarts = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  operationIntervalMs: 1_000,
+  operationWeights: { ...NO_OPERATIONS, ticket: 1 },
+  faultIntervalMs: 4_000,
+  faultWeights: { ...NO_FAULTS, isolation: 2, crash: 1, "crash-all": 1 },
+  restartMs: 2_000,
+});
+
 /** Nodes without power switches hang for long. */
 const hangingWatchdogs = (dials: Dials): Dials => ({
   ...quiet(dials),
@@ -347,6 +357,14 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
     turn: (dials) => ({ ...quiet(dials), operationWeights: { ...NO_OPERATIONS, "count-attribute": 1 } }),
     checker: "acknowledged-attribute-lost",
     text: "the write of a transient attribute is acknowledged before it is committed",
+  },
+  "tickets-not-merged": {
+    ...all,
+    nodes: 3,
+    minutes: 2,
+    checker: "revoked-ticket-returns",
+    turn: ticketsAndRestarts,
+    text: "a new view has only the tickets of its coordinator",
   },
   "kept-services-not-probed": {
     ...all,

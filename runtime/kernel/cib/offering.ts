@@ -37,6 +37,7 @@ export interface OfferingDeps extends BugInjection {
   readonly carried: CarriedState;
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly mergeNodeState: (recorded: Element, own: Element) => Element;
+  readonly mergeStatus?: ((status: Element, nodeStates: readonly Element[], nowMs: number) => Element) | undefined;
   readonly digestOf: (element: Element) => string;
   readonly outlet: Outlet;
   readonly nowMs: () => number;
@@ -124,6 +125,8 @@ export class Offering {
     candidate.log = shareConfiguration(candidate.log, this.#deps.carried.shown, this.#deps.digestOf);
     if (!isBugInjected(this.#deps, "status-not-rebuilt"))
       candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
+    const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
+    candidate.status = this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs()) ?? candidate.status;
     candidate.status = statusForAll(candidate.status, this.#deps.view);
     if (this.#evaluateQuorum(candidate).arbiter === "wanted") this.#requestVote(candidate);
     this.#waiting = this.#arbitration.worthWaiting;

@@ -1,15 +1,35 @@
-// Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status section, so it lapses when all nodes of
-// the site stop, and a stale ticket never starts anything.
+// Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status section; the
+// cluster protects it there (records/ticket-record.ts).
 // Source of the format: <ticket_state> as Pacemaker's crm_ticket writes it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibPath } from "../../kernel/messages.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
 
+/** From this feature level on, nodes save and merge tickets, and end their leases. */
+export const TICKETS_FEATURE_LEVEL = 6;
+
 const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
+
+export const ticketPath = (id: string): CibPath => [...TICKETS, { name: "ticket_state", id }];
+
+/** Whether an edit addresses <tickets>, or something in it. */
+export function editsTickets(edit: CibEdit): boolean {
+  if (edit.edit === "replace-configuration") return false;
+  const [section, part] = edit.edit === "put" ? [...edit.parent, edit.element] : edit.path;
+  return section?.name === "status" && part?.name === "tickets";
+}
+
+/** The attributes of a ticket that the edits set by name, whether or not that changes them. */
+export function namedAttributes(edits: readonly CibEdit[], id: string): ReadonlySet<string> {
+  const names = edits.flatMap((edit) =>
+    edit.edit === "set" && editsTickets(edit) && edit.path.at(-1)?.id === id ? Object.keys(edit.attributes) : [],
+  );
+  return new Set(names);
+}
 
 /** A ticket that was granted once, or that a constraint names. */
 export interface Ticket {
@@ -75,13 +95,21 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
   const { granted, standby } = ticket;
   const isUnchanged = { grant: granted && !standby, revoke: !granted, standby, activate: !standby }[request];
   const [done, already] = DONE[request];
-  if (isUnchanged) return plan([], `The ticket "${name}" ${already}.`);
+  // Without quorum, another partition may have granted or renewed the ticket. The withdrawal is recorded for the merge.
+  const mustRecord = (request === "revoke" || request === "standby") && !isTrue(cib.attributes["have-quorum"]);
+  if (isUnchanged && !mustRecord) return plan([], `The ticket "${name}" ${already}.`);
+
   const attributes = {
-    grant: { granted: "true", standby: "false", "last-granted": `${nowEpochSeconds}` },
+    grant: {
+      granted: "true",
+      standby: "false",
+      "last-granted": `${nowEpochSeconds}`,
+      ...(granted ? {} : { expires: null }),
+    },
     revoke: { granted: "false" },
     standby: { standby: "true" },
     activate: { standby: "false" },
   }[request];
-  const path = [...TICKETS, { name: "ticket_state", id: name }];
-  return plan([{ edit: "set", path, attributes }], `The ticket "${name}" ${done}.`);
+  const summary = `The ticket "${name}" ${isUnchanged ? already : done}.`;
+  return plan([{ edit: "set", path: ticketPath(name), attributes }], summary);
 }

@@ -6,12 +6,11 @@ import { childrenNamed, type Element, element } from "../../kernel/cib/element.t
 import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { type Ticket, ticketsOf } from "../../model/edits/ticket.ts";
+import { type Ticket, ticketPath, ticketsOf } from "../../model/edits/ticket.ts";
 import { ToolError } from "../exit-codes.ts";
 
 const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
 
-export const ticketPath = (id: string): CibPath => [...TICKETS, { name: "ticket_state", id }];
 export const ticketState = (cib: Element, name: string): Element | undefined => elementAt(cib, ticketPath(name));
 
 /** @throws ToolError unless the ticket has a state or a constraint */

@@ -6,6 +6,7 @@ import { childNamed, childrenNamed, type Element, element, sameElement } from ".
 import { statusOf, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
+import { isSameState, recordsIn, shownState, statesIn } from "../../model/records/ticket-record.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
 import { callFailed } from "./failures.ts";
 
@@ -85,12 +86,20 @@ function ticketEdits(before: Element, after: Element): CibEdit[] {
   const [present, wanted] = [ticketsOf(before), ticketsOf(after)];
   const parent = [{ name: "status" }, { name: "tickets" }];
   const counterpart = (tickets: Element, one: Element) => childNamed(tickets, one.name, one.attributes["id"]);
+
+  // A copy of the CIB has the records of its time. A ticket that still matches them was not edited, and must not be rolled back.
+  const [records, states] = [recordsIn(statusOf(after)), statesIn(statusOf(after))];
+  const isEdited = ({ attributes: { id = "" } }: Element) => {
+    const record = records.find((candidate) => candidate.id === id);
+    return records.length === 0 || !isSameState(record && shownState(record), states.get(id));
+  };
+
   return [
     ...present.children
-      .filter((one) => counterpart(wanted, one) === undefined)
+      .filter((one) => counterpart(wanted, one) === undefined && isEdited(one))
       .map((one): CibEdit => ({ edit: "delete", path: [...parent, stepOf(one)] })),
     ...wanted.children
-      .filter((one) => !sameElement(one, counterpart(present, one) ?? present))
+      .filter((one) => !sameElement(one, counterpart(present, one) ?? present) && isEdited(one))
       .map((one): CibEdit => ({ edit: "put", parent, element: one })),
   ];
 }

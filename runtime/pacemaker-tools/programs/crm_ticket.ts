@@ -2,15 +2,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { ticketPath } from "../../model/edits/ticket.ts";
 import { isTrue } from "../../model/values/text.ts";
-import {
-  formatConstraints,
-  formatStates,
-  formatTickets,
-  requireTicket,
-  ticketPath,
-  ticketState,
-} from "../attributes/tickets.ts";
+import { formatConstraints, formatStates, formatTickets, requireTicket, ticketState } from "../attributes/tickets.ts";
 import type { ToolContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";
 import type { Options } from "../options.ts";

@@ -19,6 +19,7 @@ import { NeedlessFence } from "./needless-fence.ts";
 import { PrimaryNumberGivenTwice } from "./primary-number-given-twice.ts";
 import { RecoveryBeforeFence } from "./recovery-before-fence.ts";
 import { RemovedNodeFenced } from "./removed-node-fenced.ts";
+import { RevokedTicketReturns } from "./revoked-ticket-returns.ts";
 import { StartOfWhatRuns } from "./start-of-what-runs.ts";
 import { Stuck } from "./stuck.ts";
 import { TwiceInOneView } from "./twice-in-one-view.ts";
@@ -69,5 +70,6 @@ export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new UnfencedWithoutReboot(),
     new NeedlessFence(),
     new RemovedNodeFenced(),
+    new RevokedTicketReturns(),
   ];
 }

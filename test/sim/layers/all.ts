@@ -36,6 +36,7 @@ export const allLayers: Layer = {
       random: () => random.fraction(),
       detectionTimeoutMs: world.dials.detectionTimeoutMs,
       boot: `${computer.name}.${computer.boots}`,
+      tickets: computer.tickets,
       runId: `00000000-0000-4000-8000-${life}`,
       epochMs: computer.clock.epochMs(world.nowMs),
     };

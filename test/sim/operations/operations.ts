@@ -24,6 +24,7 @@ import {
 } from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
+import { grantAndRevoke } from "./tickets.ts";
 
 const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   maintenance,
@@ -39,6 +40,7 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "member-remove": removeMember,
   "member-edit": editMembers,
   "key-change": changeKey,
+  ticket: grantAndRevoke,
   "count-attribute": countAttribute,
 };
 

@@ -10,6 +10,7 @@ import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, StoreRecord } from "../../../runtime/kernel/messages.ts";
+import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import type {
   AgentCall,
   AgentOutcome,
@@ -25,6 +26,7 @@ import type {
 import type { ClusterEvent, NodeEffect, NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import type { TicketSnapshot } from "../../../runtime/services/tickets/snapshot.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
 
 export const EPOCH_MS = 1_700_000_000_000;
@@ -103,6 +105,7 @@ export class Cluster {
   #order = 0;
   #viewNumber = 0;
   readonly #boots = new Map<NodeId, number>();
+  readonly #tickets = new Map<NodeId, TicketSnapshot>();
   #departures: Departure[] = [];
 
   constructor(count: number, configuration: string) {
@@ -160,6 +163,7 @@ export class Cluster {
         detectionTimeoutMs: 1_000,
         runId: `0000000${node.id}-0000-0000-0000-${`${node.incarnation}`.padStart(12, "0")}`,
         epochMs: EPOCH_MS + this.nowMs,
+        tickets: this.#tickets.get(node.id),
         recorded: this.recordedOn(node.id),
         boot: `n${node.id}.${this.#boots.get(node.id) ?? 0}`,
       },
@@ -198,6 +202,7 @@ export class Cluster {
   /** The computer is on again: another boot. */
   boot(id: NodeId): void {
     this.#boots.set(id, (this.#boots.get(id) ?? 0) + 1);
+    this.#tickets.set(id, { records: this.#tickets.get(id)?.records.map(afterReboot) ?? [], atMs: 0 });
     this.start(id);
   }
 
@@ -317,6 +322,9 @@ export class Cluster {
           write(node.log, effect.records);
           this.input(node.id, { type: "persisted", id: effect.id });
         });
+        break;
+      case "save-tickets":
+        this.#tickets.set(node.id, effect.snapshot);
         break;
       case "plan": {
         const plan = schedule(effect.cib, { nowEpochSeconds: effect.nowEpochSeconds, md5Hex });

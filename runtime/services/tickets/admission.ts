@@ -1,0 +1,106 @@
+// Keeps the ticket records in step with a client's change, on the coordinator, so that no client of any release can change a ticket without them.
+
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import type { ProposedChange } from "../../kernel/cib/replication.ts";
+import { statusOf } from "../../kernel/cib/version.ts";
+import type { ChangeRequest, CibEdit } from "../../kernel/messages.ts";
+import { editsTickets, namedAttributes } from "../../model/edits/ticket.ts";
+import {
+  changedRecord,
+  isManualGrant,
+  isSameState,
+  leaseEnd,
+  permitOf,
+  sharesTickets,
+  statesIn,
+  type TicketRecord,
+  type TicketState,
+  ticketRecords,
+  withTickets,
+} from "../../model/records/ticket-record.ts";
+import { compareText } from "../../model/values/text.ts";
+
+/** The wall clock of the node that has received a request. Only it is comparable with the client's `expires`. */
+const CLIENT_CLOCK = "systole-ticket-clock";
+
+export interface Admitter {
+  readonly node: string;
+  /** Larger than the mark of each withdrawal that this node has committed before. */
+  readonly nextMark: () => [incarnation: number, count: number];
+  /** For a request from a node of an earlier release. */
+  readonly epochMs: number;
+}
+
+/** Dates a change of tickets. The edit changes nothing, so a coordinator of an earlier release accepts it too. */
+export function withClientClock(request: ChangeRequest, epochMs: number): ChangeRequest {
+  if (!request.edits.some(editsTickets)) return request;
+  const clock: CibEdit = {
+    edit: "delete",
+    path: [{ name: "status" }, { name: CLIENT_CLOCK, id: `${Math.round(epochMs)}` }],
+  };
+  return { ...request, edits: [...request.edits, clock] };
+}
+
+/** `next` with a new record for each ticket that the request changes or withdraws. */
+export function admitTickets({ request, previous, next }: ProposedChange, admitter: Admitter): Element {
+  const [before, after] = [statusOf(previous), statusOf(next)];
+  if (sharesTickets(before, after) && !request.edits.some(editsTickets)) return next;
+
+  const epochMs = clientClock(request) ?? admitter.epochMs;
+  const records = new Map(ticketRecords(before, admitter.epochMs).map((record) => [record.id, record]));
+  const [oldStates, newStates] = [statesIn(before), statesIn(after)];
+
+  for (const id of new Set([...oldStates.keys(), ...newStates.keys()])) {
+    const [old, wanted, record] = [oldStates.get(id), newStates.get(id), records.get(id)];
+    const named = namedAttributes(request.edits, id);
+    // A revocation counts even if it changes nothing here: another partition may have a grant, or a longer lease.
+    const isRepeated = permitOf(wanted) !== "granted" && (named.has("granted") || named.has("standby"));
+    if (isSameState(old, wanted) && !isRepeated) continue;
+
+    const setsLease = named.has("expires") || old?.["expires"] !== wanted?.["expires"];
+    const { state, leaseMs } = leaseOf(wanted, record, setsLease, epochMs);
+    const changed = changedRecord(id, record, state, leaseMs);
+    const mark = changed.permit === "granted" ? {} : { [admitter.node]: admitter.nextMark() };
+    records.set(id, { ...changed, withdrawals: { ...changed.withdrawals, ...mark } });
+  }
+
+  const sorted = [...records.values()].sort((a, b) => compareText(a.id, b.id));
+  return withStatus(next, withTickets(after, sorted));
+}
+
+export function withStatus(cib: Element, status: Element): Element {
+  const old = childNamed(cib, "status");
+  return withChildren(
+    cib,
+    cib.children.map((child) => (child === old ? status : child)),
+  );
+}
+
+/** `source`: the record before the request. `isSet`: the request has set `expires`. */
+function leaseOf(
+  state: TicketState | undefined,
+  source: TicketRecord | undefined,
+  isSet: boolean,
+  epochMs: number,
+): { readonly state: TicketState | undefined; readonly leaseMs: number | undefined } {
+  const end = leaseEnd(state);
+  if (state === undefined || end === undefined || permitOf(state) === "revoked") return { state, leaseMs: undefined };
+
+  const leaseMs = end * 1000 - epochMs;
+  const isManual = source?.leaseMs === undefined && isManualGrant(state, leaseMs);
+  if (isSet) return { state, leaseMs: isManual ? undefined : leaseMs };
+  if (source?.leaseMs !== 0) {
+    if (source?.permit === "granted" || source?.permit === "standby") return { state, leaseMs: source.leaseMs };
+    if (leaseMs > 0) return { state, leaseMs };
+  }
+
+  // An operator grants a ticket whose last lease is over.
+  const { expires: _expires, ...unlimited } = state;
+  return { state: unlimited, leaseMs: undefined };
+}
+
+function clientClock({ edits }: ChangeRequest): number | undefined {
+  const last = edits.at(-1);
+  const step = last?.edit === "delete" ? last.path[1] : undefined;
+  return step?.name === CLIENT_CLOCK && /^\d{1,15}$/.test(step.id ?? "") ? Number(step.id) : undefined;
+}

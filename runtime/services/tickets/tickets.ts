@@ -1,0 +1,240 @@
+// A node's own copy of the ticket records: it is saved for the next incarnation, contributed to each new view, and ends each lease on time.
+//
+// The status section lives only in memory, and a merge keeps only the coordinator's. These copies give tickets the guarantees that it lacks.
+
+import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import type { ProposedChange } from "../../kernel/cib/replication.ts";
+import { statusOf } from "../../kernel/cib/version.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
+import { earliest } from "../../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, QuorumState } from "../../kernel/messages.ts";
+import { TICKETS_FEATURE_LEVEL, ticketPath } from "../../model/edits/ticket.ts";
+import {
+  afterReboot,
+  permitOf,
+  recordsIn,
+  sharesTickets,
+  shownState,
+  statesIn,
+  type TicketRecord,
+  ticketRecords,
+  withRecords,
+  withTickets,
+} from "../../model/records/ticket-record.ts";
+import type { UntimedEvent } from "../node-events.ts";
+import { admitTickets, withClientClock, withStatus } from "./admission.ts";
+import { isSameChange, isStricter, mergeRecords } from "./merge.ts";
+import type { SaveTickets, TicketSnapshot } from "./snapshot.ts";
+
+/** The pause before a correction is requested again. One that is refused must not keep the node busy. */
+const RETRY_MS = 250;
+
+export interface TicketsConfig extends BugInjection {
+  readonly self: NodeId;
+  readonly incarnation: Incarnation;
+  readonly runId: string;
+  /** What the last incarnation has saved. */
+  readonly tickets?: TicketSnapshot | undefined;
+}
+
+export type TicketsInput =
+  | { readonly type: "tick" }
+  | { readonly type: "wall-clock"; readonly epochMs: number; readonly stalledMs?: number }
+  | { readonly type: "cib"; readonly cib: Element }
+  | { readonly type: "standing"; readonly standing: QuorumState }
+  | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
+
+export type TicketsEffect =
+  | SaveTickets
+  | { readonly type: "change"; readonly request: ChangeRequest }
+  | { readonly type: "event"; readonly event: UntimedEvent }
+  /** `isOverstated` has changed. */
+  | { readonly type: "gate" };
+
+export class Tickets {
+  readonly #config: TicketsConfig;
+  #own: TicketSnapshot;
+  /** The status section as of the last change of a ticket. */
+  #status = element("status");
+  /** The next CIB is the first of a view. */
+  #isMerging = true;
+  #standing: QuorumState | undefined;
+  #epochOffsetMs = 0;
+  #stalledMs = 0;
+  #nowMs = 0;
+  #count = 0;
+  #requestId: string | undefined;
+  #retryAtMs = 0;
+  #corrections: readonly TicketRecord[] = [];
+
+  constructor(config: TicketsConfig) {
+    this.#config = config;
+    this.#own = config.tickets ?? { records: [], atMs: 0 };
+  }
+
+  /** The CIB allows more than this node's records do. Nothing may be activated here until it is corrected. */
+  get isOverstated(): boolean {
+    return this.#corrections.length > 0;
+  }
+
+  deadlineMs(): number | undefined {
+    if (this.isOverstated) return this.#mayCorrect ? this.#retryAtMs : undefined;
+    const leases = this.#own.records.map(({ leaseMs }) => leaseMs || undefined);
+    const leaseMs = earliest(...leases);
+    return leaseMs === undefined ? undefined : this.#own.atMs + leaseMs - this.#stalledMs;
+  }
+
+  step(input: TicketsInput, nowMs: number): TicketsEffect[] {
+    this.#nowMs = nowMs;
+    const effects: TicketsEffect[] = [];
+    if (input.type === "wall-clock") {
+      this.#epochOffsetMs = input.epochMs - nowMs;
+      this.#stalledMs = input.stalledMs ?? this.#stalledMs;
+    } else if (input.type === "standing") {
+      this.#standing = input.standing;
+      this.#isMerging ||= !input.standing.established;
+    } else if (input.type === "answer" && input.requestId === this.#requestId) this.#requestId = undefined;
+    else if (input.type === "cib") {
+      const status = statusOf(input.cib);
+      if (!this.#isMerging && sharesTickets(status, this.#status)) return [];
+      effects.push(...this.#learn(status));
+    }
+    return [...effects, ...this.#correct()];
+  }
+
+  /** A client's request, as this node passes it on. */
+  dated(request: ChangeRequest, nowMs: number): ChangeRequest {
+    return withClientClock(request, nowMs + this.#epochOffsetMs);
+  }
+
+  /** This node's <node_state> for a new view. */
+  contribute(nodeState: Element, nowMs: number): Element {
+    return withRecords(nodeState, this.#recordsAt(nowMs));
+  }
+
+  /** On the coordinator: the status of a new view, with the records of all its members. */
+  merge(status: Element, nodeStates: readonly Element[], nowMs: number): Element {
+    const contributed = isBugInjected(this.#config, "tickets-not-merged") ? [] : nodeStates.flatMap(recordsIn);
+    const copies = [...ticketRecords(status, nowMs + this.#epochOffsetMs), ...this.#recordsAt(nowMs), ...contributed];
+    const children = status.children.map((child) => withRecords(child, []));
+    return withTickets(withChildren(status, children), mergeRecords(copies));
+  }
+
+  /** On the coordinator: the CIB after a change, with its records. */
+  admit(change: ProposedChange, nowMs: number): Element {
+    const { self, incarnation } = this.#config;
+    const epochMs = nowMs + this.#epochOffsetMs;
+    if (change.request.id !== this.#requestId)
+      return admitTickets(change, { node: `${self}`, nextMark: () => [incarnation, ++this.#count], epochMs });
+
+    // A renewal may have overtaken this request. An expiry is no withdrawal: another partition may have a longer lease.
+    const status = statusOf(change.previous);
+    const expired = this.#recordsAt(nowMs).filter(({ leaseMs }) => leaseMs === 0);
+    const records = ticketRecords(status, epochMs).map((record) =>
+      expired.some((own) => isSameChange(own, record)) ? { ...record, leaseMs: 0 } : record,
+    );
+    return withStatus(change.previous, withTickets(status, records));
+  }
+
+  #recordsAt(nowMs: number): TicketRecord[] {
+    const elapsedMs = Math.max(0, nowMs + this.#stalledMs - this.#own.atMs);
+    return this.#own.records.map((record) =>
+      record.leaseMs === undefined
+        ? record
+        : { ...record, leaseMs: Math.max(0, Math.floor(record.leaseMs - elapsedMs)) },
+    );
+  }
+
+  /** Within a view, changes are ordered, so the last one counts. */
+  #learn(status: Element): TicketsEffect[] {
+    const epochMs = this.#nowMs + this.#epochOffsetMs;
+    const [own, earlier] = [this.#recordsAt(this.#nowMs), ticketRecords(this.#status, epochMs)];
+    const isOwn = (record: TicketRecord) => own.find(({ id }) => id === record.id);
+    const shown = ticketRecords(status, epochMs);
+
+    // A ticket that vanishes without a record was cleaned up under an earlier release.
+    const vanished = earlier.filter(({ id }) => !shown.some((record) => record.id === id));
+    const changed = [...shown.filter((record) => isNews(record, earlier)), ...vanished.map(cleanedUp)];
+    const kept = own.filter(({ id }) => !changed.some((record) => record.id === id));
+    const records = this.#isMerging
+      ? mergeRecords([...shown, ...own]).map((record) => limitedTo(shown, record))
+      : mergeRecords([...kept, ...changed.map((record) => withLeaseOf(isOwn(record), record))]);
+
+    const events = shown.filter((record) => hasExpired(record, earlier)).map(expiryEvent);
+    this.#status = status;
+    this.#isMerging = false;
+    this.#own = { records, atMs: this.#nowMs + this.#stalledMs };
+    if (JSON.stringify(records) === JSON.stringify(own)) return events;
+    return [{ type: "save-tickets", snapshot: this.#own }, ...events];
+  }
+
+  /** A coordinator of an earlier release corrects nothing, so its members do. */
+  get #mayCorrect(): boolean {
+    const standing = this.#standing;
+    if (standing?.established !== true || this.#isMerging || this.#requestId !== undefined) return false;
+    const coordinator = standing.view.members.find(({ id }) => id === standing.coordinator);
+    return standing.coordinator === this.#config.self || (coordinator?.featureLevel ?? 0) < TICKETS_FEATURE_LEVEL;
+  }
+
+  #correct(): TicketsEffect[] {
+    const wasOverstated = this.isOverstated;
+    const states = statesIn(this.#status);
+    const records = this.#recordsAt(this.#nowMs);
+    this.#own = { records, atMs: this.#nowMs + this.#stalledMs };
+    this.#corrections = records.filter(
+      (record) =>
+        record.permit !== "forgotten" && isStricter(permitOf(shownState(record)), permitOf(states.get(record.id))),
+    );
+
+    const effects: TicketsEffect[] = wasOverstated === this.isOverstated ? [] : [{ type: "gate" }];
+    if (!this.isOverstated || !this.#mayCorrect || this.#nowMs < this.#retryAtMs) return effects;
+
+    this.#requestId = `${this.#config.runId}:tickets:${++this.#count}`;
+    this.#retryAtMs = this.#nowMs + RETRY_MS;
+    const edits = this.#corrections.map(correctionEdit);
+    const request = { id: this.#requestId, edits, who: "the cluster", why: "a ticket has expired or was withdrawn" };
+    return [...effects, { type: "change", request }];
+  }
+}
+
+/** A grant that a coordinator of an earlier release has not taken over must not come back under a later one. */
+function limitedTo(shown: readonly TicketRecord[], record: TicketRecord): TicketRecord {
+  const limit = shown.find(({ id }) => id === record.id);
+  if (limit === undefined || limit.permit === "forgotten") return afterReboot(record);
+  return isStricter(limit.permit, record.permit) ? limit : record;
+}
+
+function isNews(record: TicketRecord, earlier: readonly TicketRecord[]): boolean {
+  const before = earlier.find(({ id }) => id === record.id);
+  return before?.serial !== record.serial || !isSameChange(before, record) || record.leaseMs === 0;
+}
+
+/** A change that keeps `expires` keeps the lease, of which a part has passed. */
+function withLeaseOf(own: TicketRecord | undefined, record: TicketRecord): TicketRecord {
+  if (
+    own?.leaseMs === undefined ||
+    record.leaseMs === undefined ||
+    own.state?.["expires"] !== record.state?.["expires"]
+  )
+    return record;
+  return { ...record, leaseMs: Math.min(own.leaseMs, record.leaseMs) };
+}
+
+function cleanedUp({ state: _state, leaseMs: _leaseMs, ...record }: TicketRecord): TicketRecord {
+  return { ...record, permit: "revoked" };
+}
+
+function hasExpired({ id, leaseMs, serial }: TicketRecord, earlier: readonly TicketRecord[]): boolean {
+  return leaseMs === 0 && !earlier.some((old) => old.id === id && old.serial === serial && old.leaseMs === 0);
+}
+
+function expiryEvent({ id }: TicketRecord): TicketsEffect {
+  const text = `The ticket ${id} has expired, so the loss-policy of its constraints applies. Check that booth runs at this site and reaches the others: "booth list".`;
+  return { type: "event", event: { kind: "note", code: "ticket-expired", text, severity: "warning" } };
+}
+
+function correctionEdit(record: TicketRecord): CibEdit {
+  const attributes = permitOf(shownState(record)) === "standby" ? { standby: "true" } : { granted: "false" };
+  return { edit: "set", path: ticketPath(record.id), attributes };
+}

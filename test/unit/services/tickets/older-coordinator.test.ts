@@ -1,0 +1,93 @@
+// Tests a member's tickets under a coordinator of an earlier release, which changes <ticket_state> without its record, and merges nothing.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
+import { statesIn, type TicketState } from "../../../../runtime/model/records/ticket-record.ts";
+import { Tickets } from "../../../../runtime/services/tickets/tickets.ts";
+
+const EPOCH_SECONDS = 1_700_000_000;
+const GRANTED = { granted: "true", "last-granted": `${EPOCH_SECONDS - 100}` };
+const REVOKED = { ...GRANTED, granted: "false" };
+
+function statusWith(state: TicketState | undefined) {
+  const states = state === undefined ? [] : [element("ticket_state", { id: "paris", ...state })];
+  return element("status", {}, [element("tickets", {}, states)]);
+}
+
+/** n2, whose coordinator n1 has feature level 5. */
+class Member {
+  readonly tickets = new Tickets({ self: 2, incarnation: 1, runId: "run" });
+  /** The attributes that it has asked the coordinator to set. */
+  readonly requested: unknown[] = [];
+  nowMs = 0;
+
+  constructor(state: TicketState) {
+    this.step({ type: "wall-clock", epochMs: EPOCH_SECONDS * 1000 });
+    this.joins(state);
+  }
+
+  step(input: Parameters<Tickets["step"]>[0]): void {
+    for (const effect of this.tickets.step(input, this.nowMs))
+      if (effect.type === "change")
+        this.requested.push(...effect.request.edits.map((edit) => edit.edit === "set" && edit.attributes));
+  }
+
+  sees(state: TicketState | undefined): void {
+    this.step({ type: "cib", cib: element("cib", {}, [statusWith(state)]) });
+  }
+
+  joins(state: TicketState | undefined): void {
+    const members = [1, 2].map((id) => ({ id, incarnation: 1, featureLevel: 4 + id, primaryNumber: 1, seniority: 1 }));
+    const standing = initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1);
+    this.step({ type: "standing", standing });
+    this.sees(state);
+    this.step({ type: "standing", standing: { ...standing, established: true } });
+  }
+
+  /** `granted` once this node has become the coordinator. */
+  takesOver(state: TicketState | undefined): string | undefined {
+    return statesIn(this.tickets.merge(statusWith(state), [], this.nowMs)).get("paris")?.["granted"];
+  }
+}
+
+for (const [name, withdrawn] of Object.entries({ revocation: REVOKED, cleanup: undefined })) {
+  test(`a member repeats a ${name} that the merge has lost, and activates nothing until then`, () => {
+    const member = new Member(GRANTED);
+    member.sees(withdrawn);
+    member.joins(GRANTED);
+    assert.deepEqual([member.requested, member.tickets.isOverstated], [[{ granted: "false" }], true]);
+
+    member.sees(REVOKED);
+    assert.equal(member.tickets.isOverstated, false);
+  });
+}
+
+test("a member accepts a grant after the revocation that it knows, in its view or in its absence", () => {
+  const member = new Member(REVOKED);
+  member.sees(GRANTED);
+  member.sees(REVOKED);
+  const later = { granted: "true", "last-granted": `${EPOCH_SECONDS}` };
+  member.joins(later);
+
+  assert.deepEqual(member.requested, []);
+  assert.equal(member.takesOver(later), "true");
+});
+
+test("a member ends a lease, but not an operator's grant with the `expires` of an earlier one", () => {
+  const [leased, manual] = [60, -200].map(
+    (seconds) => new Member({ ...GRANTED, expires: `${EPOCH_SECONDS + seconds}` }),
+  );
+  assert.deepEqual([leased!.tickets.deadlineMs(), manual!.tickets.deadlineMs()], [60_000, undefined]);
+
+  leased!.nowMs = 60_000;
+  leased!.step({ type: "tick" });
+  assert.deepEqual([leased!.requested, manual!.requested], [[{ granted: "false" }], []]);
+});
+
+test("a grant that the coordinator has lost does not come back later", () => {
+  const member = new Member(GRANTED);
+  member.joins(undefined);
+  assert.deepEqual([member.requested, member.takesOver(undefined)], [[], undefined]);
+});
