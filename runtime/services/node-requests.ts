@@ -1,5 +1,6 @@
 // Forwards client requests to the coordinator, dispatches them there, and answers each exactly once.
 
+import type { ErrorCode } from "../kernel/error-codes.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -49,7 +50,7 @@ export class NodeRequests {
 
   submit(request: CoordinatorRequest, nowMs: number): void {
     const { standing } = this.#router.kernel;
-    const refuse = (code: string, reason: string) =>
+    const refuse = (code: ErrorCode, reason: string) =>
       this.#deps.emit({
         type: "request-answer",
         requestId: request.id,
