@@ -71,14 +71,26 @@ export function isOwnerOnly(access: Access): boolean {
   return access.readOnly === undefined && access.change === undefined;
 }
 
+/** What is known of a client as soon as it connects. */
+export interface Peer {
+  readonly role: Role;
+  /** Whose share of the connections it takes: the user for a read-only client, and otherwise the process, because all agents run as root. */
+  readonly owner: number;
+  readonly caller: Promise<Caller> | Caller;
+}
+
 /** Identifies the caller. Undefined if the user has no role or cannot be identified. */
-export function identifyCaller(socket: Socket, access: Access): Promise<Caller> | Caller | undefined {
+export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
   const peer = peerCredentials(socket);
   // The socket's file mode has kept everyone else out.
-  if (peer === undefined) return isOwnerOnly(access) ? OWNER : undefined;
-  if (peer.uid === OWNER.uid) return OWNER;
+  if (peer === undefined) return isOwnerOnly(access) ? { role: OWNER.role, owner: 0, caller: OWNER } : undefined;
+  const { uid, pid } = peer;
+  if (uid === OWNER.uid) return { role: OWNER.role, owner: pid, caller: OWNER };
+
   const role = roleOf(peer, access);
-  return role && cachedUserName(peer.uid).then((name) => ({ role, uid: peer.uid, user: `${name}@${hostname()}` }));
+  if (role === undefined) return undefined;
+  const caller = cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
+  return { role, owner: role === "change" ? pid : uid, caller };
 }
 
 /** The credentials of the connected process, if the system provides them. */

@@ -63,7 +63,7 @@ let waiting = 0;
 
 /** Whether that process runs the `systole` command. True when that cannot be found out, since every client can read level 1. */
 export async function runsCommand(pid: number | undefined): Promise<boolean> {
-  if (pid === undefined || waiting >= API_LIMITS.clients) return true;
+  if (pid === undefined || waiting >= API_LIMITS.readers + API_LIMITS.clients) return true;
   waiting += 1;
   const read = oneAtATime(() => readFile(`/proc/${pid}/cmdline`, "latin1"))
     .catch(() => "")

@@ -1,79 +1,141 @@
-// Connection limits of the control socket. An operator can always connect: when all slots are taken, a new client evicts the least active one.
-// Incomplete requests share a memory limit, and stalled clients are disconnected.
+// The connections of one role on the control socket. Each role has its own slots and memory, so read-only users can take nothing from agents and operators.
+//
+// A client that finds no slot waits for one, and never displaces another. Only a client that stalls in the middle of a request or response loses its slot.
 
-/** Total size of the incomplete requests of all clients. */
-const UNFINISHED_LIMIT_BYTES = 64 * 1024 * 1024;
 /** A client that makes no progress on a request or a response for this long is disconnected. */
 const STALL_MS = 30_000;
+/** Far longer than a burst of calls lasts. After that, the slots are held by clients that stay. */
+export const MAX_WAIT_MS = 60_000;
+/** Above this total of incomplete requests, only the longest one is read on. */
+export const UNFINISHED_LIMIT_BYTES = 64 * 1024 * 1024;
+/** This much is read from every client, so that a short request never waits for long ones. */
+export const SHORT_REQUEST_BYTES = 64 * 1024;
+
+export interface SlotLimits {
+  /** Clients that are served at a time. As many again may wait. */
+  readonly clients: number;
+  /** The part of them that one owner may have. */
+  readonly perOwner: number;
+}
 
 export interface SlotHolder {
-  /** Cost of an eviction: lowest for a client that never sent a request, highest for one that awaits a response. */
-  readonly importance: number;
-  /** The `tick()` at which it last sent data. */
-  readonly lastActive: number;
+  /** A user or a process. */
+  readonly owner: number;
+  readonly receivedBytes: number;
   readonly unfinishedBytes: number;
   /** Unread response bytes; 0 while they are few. */
   readonly unreadBytes: number;
+  /** The client has a slot now. */
+  admit(): void;
+  /** Suspends or resumes the reading of its long request. */
+  setHeld(isHeld: boolean): void;
   /** Disconnects the client with this reason. */
   evict(why: string): void;
 }
 
-/** The least important client; among equals, the one that has been idle the longest. */
-function evictionCandidate(members: Iterable<SlotHolder>): SlotHolder | undefined {
-  return [...members].sort((a, b) => a.importance - b.importance || a.lastActive - b.lastActive)[0];
-}
-
 export class ClientSlots<Member extends SlotHolder> {
-  readonly members = new Set<Member>();
-  readonly #capacity: number;
-  #clock = 0;
+  readonly #limits: SlotLimits;
+  readonly #served = new Set<Member>();
+  /** In order of arrival, each with its timeout. */
+  readonly #waiting = new Map<Member, NodeJS.Timeout>();
+  readonly #servedByOwner = new Map<number, number>();
+  /** Those with a long incomplete request, and whether it is held. */
+  readonly #longSenders = new Map<Member, boolean>();
   /** Each client's progress at the last stall check. */
   #before = new Map<Member, string>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(capacity: number) {
-    this.#capacity = capacity;
+  constructor(limits: SlotLimits) {
+    this.#limits = limits;
     // Read pending input first: this node may have been the one that stalled.
     this.#timer = setInterval(() => setImmediate(() => this.evictStalled()), STALL_MS).unref();
   }
 
-  /** Advances the logical clock that orders client activity. */
-  tick(): number {
-    this.#clock += 1;
-    return this.#clock;
+  /** The waiting ones first, so that none is admitted while all are being closed. */
+  get members(): Member[] {
+    return [...this.#waiting.keys(), ...this.#served];
+  }
+
+  /** Whether a further client of this owner could be served or queued. */
+  hasRoomFor(owner: number): boolean {
+    if (this.#hasSlotFor(owner)) return true;
+    const waiting = [...this.#waiting.keys()];
+    const ofOwner = waiting.filter((member) => member.owner === owner);
+    return waiting.length < this.#limits.clients && ofOwner.length < this.#limits.perOwner;
   }
 
   add(member: Member): void {
-    if (this.members.size >= this.#capacity) {
-      evictionCandidate(this.members)?.evict(
-        `This connection was closed: more than ${this.#capacity} clients are connected, and this one was the least active. Connect again.`,
-      );
+    if (this.#hasSlotFor(member.owner)) {
+      this.#serve(member);
+      return;
     }
-    this.members.add(member);
+    const text = `This client has waited ${MAX_WAIT_MS / 1000} s for one of the node's connections. Nothing was done. Close the clients that you do not need, and try again.`;
+    this.#waiting.set(member, setTimeout(() => member.evict(text), MAX_WAIT_MS).unref());
   }
 
+  /** Call when the connection has closed: until then it takes a file descriptor. */
   remove(member: Member): void {
-    this.members.delete(member);
+    clearTimeout(this.#waiting.get(member));
+    this.#waiting.delete(member);
+    if (!this.#served.delete(member)) return;
+
+    this.#count(member.owner, -1);
+    if (this.#longSenders.delete(member)) this.#holdLongRequests();
+
+    const [next, timer] = [...this.#waiting].find(([{ owner }]) => this.#hasSlotFor(owner)) ?? [];
+    if (next === undefined) return;
+    clearTimeout(timer);
+    this.#waiting.delete(next);
+    this.#serve(next);
   }
 
-  /** Call when a part of a request arrives. Evicts the longest idle senders until the memory limit holds. */
-  enforceMemoryLimit(by: Member): void {
-    const others = [...this.members].filter((one) => one !== by && one.unfinishedBytes > 0);
-    let bytes = others.reduce((sum, { unfinishedBytes }) => sum + unfinishedBytes, by.unfinishedBytes);
-    for (const one of others.sort((a, b) => a.lastActive - b.lastActive)) {
-      if (bytes <= UNFINISHED_LIMIT_BYTES) return;
-      bytes -= one.unfinishedBytes;
-      one.evict("Too many long requests came at a time, and this one was the slowest. Nothing was done; try again.");
+  #hasSlotFor(owner: number): boolean {
+    return this.#served.size < this.#limits.clients && (this.#servedByOwner.get(owner) ?? 0) < this.#limits.perOwner;
+  }
+
+  #serve(member: Member): void {
+    this.#served.add(member);
+    this.#count(member.owner, 1);
+    member.admit();
+  }
+
+  #count(owner: number, change: 1 | -1): void {
+    const count = (this.#servedByOwner.get(owner) ?? 0) + change;
+    if (count === 0) this.#servedByOwner.delete(owner);
+    else this.#servedByOwner.set(owner, count);
+  }
+
+  /** Call when data of a served client has arrived. */
+  received(member: Member): void {
+    if (member.unfinishedBytes > SHORT_REQUEST_BYTES) this.#longSenders.set(member, false);
+    else if (!this.#longSenders.delete(member)) return;
+    this.#holdLongRequests();
+  }
+
+  /** The longest request always proceeds, so one completes and frees its memory. */
+  #holdLongRequests(): void {
+    const senders = [...this.#longSenders.keys()].sort((a, b) => b.unfinishedBytes - a.unfinishedBytes);
+    const isFull = senders.reduce((sum, { unfinishedBytes }) => sum + unfinishedBytes, 0) > UNFINISHED_LIMIT_BYTES;
+    for (const [at, sender] of senders.entries()) {
+      const isHeld = isFull && at > 0;
+      this.#longSenders.set(sender, isHeld);
+      sender.setHeld(isHeld);
     }
+  }
+
+  /** The client with the most unread responses, if all clients together have more than `limitBytes`. */
+  slowestAbove(limitBytes: number): Member | undefined {
+    const members = [...this.#served].sort((a, b) => b.unreadBytes - a.unreadBytes);
+    return members.reduce((sum, { unreadBytes }) => sum + unreadBytes, 0) > limitBytes ? members[0] : undefined;
   }
 
   /** Disconnects clients whose request or response has made no progress since the last call. */
   evictStalled(): void {
     const now = new Map<Member, string>();
-    for (const member of this.members) {
-      const { unfinishedBytes, unreadBytes } = member;
-      if (unfinishedBytes + unreadBytes === 0) continue;
-      const state = `${unfinishedBytes} ${unreadBytes} ${member.lastActive}`;
+    for (const member of [...this.#served]) {
+      const { unfinishedBytes, unreadBytes, receivedBytes } = member;
+      if (unfinishedBytes + unreadBytes === 0 || this.#longSenders.get(member) === true) continue;
+      const state = `${unreadBytes} ${receivedBytes}`;
       if (this.#before.get(member) === state) {
         const text = `The client has sent and read nothing for ${STALL_MS / 1000} s in the middle of a request, so the connection was closed.`;
         member.evict(text);

@@ -12,6 +12,9 @@ import { reserveSocket } from "../plugin-host/mod.ts";
 /** How long an existing socket may take to accept a connection. */
 const PROBE_TIMEOUT_MS = 1_000;
 
+/** Connections that Linux queues while the main thread is busy: the default of `net.core.somaxconn`, which caps it. */
+const BACKLOG = 4_096;
+
 const ONLY_OWNER = 0o600;
 const OWNER_AND_GROUP = 0o660;
 const UMASK_ONLY_OWNER = 0o177;
@@ -96,7 +99,7 @@ function listen(
       isOwnDirectory = mkdirSync(dirname(path), { recursive: true, mode: 0o700 }) !== undefined;
       rmSync(temporary, { force: true });
       before = process.umask(UMASK_ONLY_OWNER);
-      server.listen({ path: temporary });
+      server.listen({ path: temporary, backlog: BACKLOG });
     } catch (error) {
       fail(error);
     } finally {

@@ -10,7 +10,7 @@ const RUNNING_PER_METHOD = 2;
 /** Requests below this size are bounded well enough by their number. */
 const SMALL_REQUEST_BYTES = 4 * 1024;
 /** Also counts the queued requests of clients that have disconnected. */
-const MAX_HELD = API_LIMITS.clients * (API_LIMITS.requestsInFlight + 1);
+const MAX_HELD = (API_LIMITS.readers * API_LIMITS.requestsInFlight) / 2;
 /** A shorter step is followed by the next turn of the event loop, without a pause. */
 const SHORT_STEP_MS = 5;
 const LONGEST_PAUSE_MS = 1_000;

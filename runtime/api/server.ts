@@ -22,12 +22,22 @@ import {
   REFUSAL_ID,
 } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
-import { type Access, authorize, type Caller, identifyCaller, OWNER, peerCredentials, ROLES } from "./access.ts";
+import {
+  type Access,
+  authorize,
+  type Caller,
+  identifyPeer,
+  type Peer,
+  peerCredentials,
+  ROLES,
+  type Role,
+} from "./access.ts";
 import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
-import { ClientSlots, type SlotHolder } from "./client-slots.ts";
+import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
+import { takeTurn } from "./turns.ts";
 
 /** These concern the connection, so the server handles them itself. */
 type OwnMethod = "subscribe" | "look-only";
@@ -65,8 +75,11 @@ export interface ApiServer {
 const NO_ROLE =
   "This user has no role on this node. Run the command as root, or as a member of a group that has access.";
 
-/** Time for a refused client to read the reason. */
-const REFUSAL_GRACE_MS = 1_000;
+const NO_ROOM =
+  "Too many clients are connected to the node or wait for it. Nothing was done. Close the clients that you do not need, and try again.";
+
+/** Time for a refused client to read the reason, and for one that has closed its end to get its responses. */
+const CLOSING_GRACE_MS = 1_000;
 /** A client with fewer unread bytes does not count as slow. */
 const SLOW_CLIENT_BYTES = 4 * API_LIMITS.pushBacklogBytes;
 
@@ -75,28 +88,47 @@ const SLOW_CLIENT_BYTES = 4 * API_LIMITS.pushBacklogBytes;
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
 export async function openApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const slots = new ClientSlots<Client>(API_LIMITS.clients);
+  const slotsOf: Record<Role, ClientSlots<Client>> = {
+    change: new ClientSlots({ clients: API_LIMITS.clients, perOwner: API_LIMITS.clientsPerProcess }),
+    readOnly: new ClientSlots({ clients: API_LIMITS.readers, perOwner: API_LIMITS.readersPerUser }),
+  };
   const throttle = new ReadThrottle();
   const { path, access = {}, warn = () => {} } = options;
-  const server = createServer((socket) => {
-    const caller = identifyCaller(socket, access);
-    const client = new Client(socket, options, { slots, throttle }, caller ?? OWNER);
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    const peer = identifyPeer(socket, access);
+    if (peer === undefined) return turnAway(socket, "not-allowed", NO_ROLE);
+    const slots = slotsOf[peer.role];
+    if (!slots.hasRoomFor(peer.owner)) return turnAway(socket, "too-many-clients", NO_ROOM);
+
+    const client = new Client(socket, options, { slots, throttle }, peer);
+    // Also to a client that has to wait: without a greeting, it would take the node for hung.
+    client.sendHello();
     slots.add(client);
-    if (caller === undefined) client.refuse("not-allowed", NO_ROLE);
-    else client.sendHello();
   });
   const groups = [access.readOnly, access.change].filter((group) => group !== undefined);
   await listenForGroups(groups, { server, path, warn });
   return {
     async close() {
       rmSync(options.path, { force: true });
-      slots.close();
-      for (const client of [...slots.members]) client.end();
+      for (const slots of Object.values(slotsOf)) {
+        slots.close();
+        for (const client of slots.members) client.end();
+      }
       await new Promise<void>((resolve) => {
         server.close(() => resolve());
       });
     },
   };
+}
+
+function refusalLine(code: ErrorCode, message: string): string {
+  return `${JSON.stringify({ id: REFUSAL_ID, error: { code, message } })}\n`;
+}
+
+/** Closes at once, so that a flood of connections holds no file descriptors. The reason stays readable. */
+function turnAway(socket: Socket, code: ErrorCode, message: string): void {
+  socket.on("error", () => {}).write(refusalLine(code, message));
+  socket.destroy();
 }
 
 interface Shared {
@@ -105,7 +137,10 @@ interface Shared {
 }
 
 class Client implements EventListener, SlotHolder {
-  lastActive: number;
+  readonly owner: number;
+  receivedBytes = 0;
+  /** The role whose slots it uses. `look-only` does not change it. */
+  readonly #role: Role;
   readonly #socket: Socket;
   readonly #options: ApiServerOptions;
   readonly #reader = new LineReader(API_LIMITS.requestBytes);
@@ -118,27 +153,30 @@ class Client implements EventListener, SlotHolder {
   #inFlight = 0;
   #dropped = 0;
   #ended = false;
-  #hasRequested = false;
-  #isSubscribed = false;
+  #isAdmitted = false;
+  #isHeld = false;
+  /** The client has closed its end. */
+  #isClosing = false;
+  /** Received while the client waits for a slot. */
+  readonly #early: Buffer[] = [];
+  /** Chunks whose requests have not all been started. */
+  #undispatched = 0;
   #changedTimer: NodeJS.Timeout | undefined;
   #stopListening: () => void = () => {};
   #redactEvent: ApiServerOptions["redactEvent"];
   #caller: Caller | Promise<Caller>;
 
-  constructor(
-    socket: Socket,
-    options: ApiServerOptions,
-    { slots, throttle }: Shared,
-    caller: Caller | Promise<Caller>,
-  ) {
+  constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, { role, owner, caller }: Peer) {
+    this.owner = owner;
+    this.#role = role;
     this.#socket = socket;
     this.#caller = caller;
     this.#options = options;
     this.#slots = slots;
     this.#throttle = throttle;
     this.#level = new ClientLevel(() => runsCommand(peerCredentials(socket)?.pid));
-    this.lastActive = slots.tick();
     socket.on("data", (bytes) => this.#receive(bytes));
+    socket.on("end", () => this.#onClosing());
     socket.on("error", () => this.end());
     socket.on("close", () => this.end());
     socket.on("drain", () => this.#drained());
@@ -154,10 +192,15 @@ class Client implements EventListener, SlotHolder {
     });
   }
 
-  get importance(): number {
-    if (this.#inFlight > 0) return 3;
-    if (this.#isSubscribed) return 2;
-    return this.#hasRequested ? 1 : 0;
+  admit(): void {
+    this.#isAdmitted = true;
+    for (const bytes of this.#early.splice(0)) this.#read(bytes);
+    this.#updateFlow();
+  }
+
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    this.#updateFlow();
   }
 
   get unfinishedBytes(): number {
@@ -177,16 +220,37 @@ class Client implements EventListener, SlotHolder {
   refuse(code: ErrorCode, message: string): void {
     if (this.#ended) return;
     this.#release();
-    this.#socket.end(`${JSON.stringify({ id: REFUSAL_ID, error: { code, message } })}\n`);
+    this.#socket.end(refusalLine(code, message));
     this.#socket.removeAllListeners("data");
     this.#socket.resume();
-    const timer = setTimeout(() => this.#socket.destroy(), REFUSAL_GRACE_MS);
+    this.#endAfterGrace();
+  }
+
+  #endAfterGrace(): void {
+    const timer = setTimeout(() => this.end(), CLOSING_GRACE_MS);
     this.#socket.once("close", () => clearTimeout(timer));
+  }
+
+  /** A waiting client has given up, so its requests must not run. */
+  #onClosing(): void {
+    if (!this.#isAdmitted) {
+      this.end();
+      return;
+    }
+    this.#isClosing = true;
+    // Unsent responses are watched by the stall check.
+    setTimeout(() => this.#socket.end(), CLOSING_GRACE_MS).unref();
+    this.#closeIfDone();
+  }
+
+  #closeIfDone(): void {
+    if (this.#isClosing && this.#inFlight + this.#undispatched === 0) this.#socket.end();
   }
 
   end(): void {
     this.#release();
     this.#socket.destroy();
+    this.#slots.remove(this);
   }
 
   #release(): void {
@@ -196,7 +260,6 @@ class Client implements EventListener, SlotHolder {
     clearTimeout(this.#changedTimer);
     this.#reader.clear();
     this.#onDrain();
-    this.#slots.remove(this);
   }
 
   event(event: ClusterEvent): void {
@@ -213,7 +276,23 @@ class Client implements EventListener, SlotHolder {
   }
 
   #receive(bytes: Buffer): void {
-    this.lastActive = this.#slots.tick();
+    this.receivedBytes += bytes.length;
+    if (this.#isAdmitted) this.#read(bytes);
+    else this.#early.push(bytes);
+    this.#updateFlow();
+  }
+
+  #updateFlow(): void {
+    if (this.#ended) return;
+    const mustWait = this.#isAdmitted
+      ? this.#isHeld || this.#undispatched > 0
+      : this.receivedBytes > SHORT_REQUEST_BYTES;
+    if (mustWait) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  #read(bytes: Buffer): void {
+    if (this.#ended) return;
     const lines = this.#reader.push(bytes);
     if (lines === undefined) {
       this.refuse(
@@ -222,14 +301,18 @@ class Client implements EventListener, SlotHolder {
       );
       return;
     }
-    if (this.#reader.unfinishedBytes > 0) this.#slots.enforceMemoryLimit(this);
-    if (lines.length > 0) void this.#receiving(() => this.#dispatch(lines));
+    this.#isHeld = false;
+    this.#slots.received(this);
+    if (lines.length === 0) return;
+    this.#undispatched += 1;
+    void this.#receiving(() => this.#dispatch(lines));
   }
 
-  /** Starts the requests in order. A read-only caller's socket is paused meanwhile. */
+  /** Starts the requests in order. The socket is paused meanwhile. */
   async #dispatch(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const caller = await this.#caller;
+      if (caller.role === "change") await takeTurn();
       if (this.#ended) return;
       try {
         if (caller.role === "change") void this.#request(parseRequest(line), caller);
@@ -239,11 +322,12 @@ class Client implements EventListener, SlotHolder {
         this.refuse(code, message);
       }
     }
-    if (this.#socket.isPaused()) this.#socket.resume();
+    this.#undispatched -= 1;
+    this.#updateFlow();
+    this.#closeIfDone();
   }
 
   async #dispatchThrottled(line: string, caller: Caller): Promise<void> {
-    this.#socket.pause();
     const release = this.#throttle.hold(line);
     const parsed = this.#throttle.step(() => {
       checkValueLimit(line);
@@ -259,7 +343,6 @@ class Client implements EventListener, SlotHolder {
       const text = `${API_LIMITS.requestsInFlight} requests of this client are pending. Wait for a response first.`;
       return this.#fail(id, new SystoleError("too-many-requests", text));
     }
-    this.#hasRequested = true;
     this.#inFlight += 1;
     this.#level.observe(method, featureLevel);
     let outcome: string;
@@ -273,6 +356,7 @@ class Client implements EventListener, SlotHolder {
       this.#fail(id, failure);
     }
     this.#inFlight -= 1;
+    this.#closeIfDone();
     this.#options.onCall?.({
       ...caller,
       ...auditedClaim(params, caller),
@@ -294,7 +378,7 @@ class Client implements EventListener, SlotHolder {
 
   /** For a read-only caller, a response is serialized only after the previous one has been read. */
   async #reply(line: unknown, { role }: Caller): Promise<void> {
-    if (role === "change") return this.#send(line);
+    if (role === "change") return takeTurn().then(() => this.#send(line));
     await this.#sending(async () => {
       if (!this.#ended && this.unreadBytes > 0) {
         await new Promise<void>((resolve) => {
@@ -302,6 +386,7 @@ class Client implements EventListener, SlotHolder {
         });
       }
       await this.#throttle.step(() => this.#send(line));
+      if (this.#role === "readOnly") this.#slots.slowestAbove(API_LIMITS.replyBacklogBytes)?.end();
     });
   }
 
@@ -337,7 +422,6 @@ class Client implements EventListener, SlotHolder {
     this.#stopListening();
     this.#redactEvent = role === "readOnly" ? this.#options.redactEvent : undefined;
     if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
-    this.#isSubscribed = true;
     const events = this.#options.events.recent(recent);
     return { events: await Promise.all(events.map((event) => this.#redactEvent?.(event) ?? event)) };
   }

@@ -15,6 +15,9 @@ import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 /** A busy node responds within this; a hung one never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
+/** Linux refuses a non-blocking connection while the queue of the socket is full. A node empties it within milliseconds. */
+const FULL_BACKLOG_RETRY_MS = 10;
+
 const GROUP_WRITE = 0o020;
 
 /** A connection to one node: its control socket, or anything else that answers the control API. */
@@ -50,19 +53,29 @@ export async function connectApi(path: string, options: { readonly timeoutMs?: n
 
 function openSocket(path: string, timeoutMs: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ path });
+    let socket: Socket;
+    let retry: NodeJS.Timeout | undefined;
     const timer = setTimeout(() => {
+      clearTimeout(retry);
       socket.destroy();
       reject(noResponseError(path, timeoutMs));
     }, timeoutMs);
-    socket.once("connect", () => {
-      clearTimeout(timer);
-      resolve(socket);
-    });
-    socket.once("error", (error) => {
-      clearTimeout(timer);
-      reject(connectError(path, error));
-    });
+
+    const attempt = (): void => {
+      socket = connect({ path });
+      socket.once("connect", () => {
+        clearTimeout(timer);
+        resolve(socket);
+      });
+      socket.once("error", (error) => {
+        if (systemCode(error) === "EAGAIN") retry = setTimeout(attempt, FULL_BACKLOG_RETRY_MS);
+        else {
+          clearTimeout(timer);
+          reject(connectError(path, error));
+        }
+      });
+    };
+    attempt();
   });
 }
 

@@ -48,7 +48,10 @@ node:    {"id":2,"error":{"code":"not-found","message":"…"}}
 
 Send \`featureLevel\` only if \`hello\` has it, and then ignore unknown members and pushes. Without it, responses have only the members of earlier releases.
 
-A request may have ${API_LIMITS.requestBytes / MIB} MiB. A node accepts ${API_LIMITS.clients} clients, each with ${API_LIMITS.requestsInFlight} pending requests.
+A request may have ${API_LIMITS.requestBytes / MIB} MiB. A client may have ${API_LIMITS.requestsInFlight} pending requests.
+
+A node serves ${API_LIMITS.clients} connections with full access, up to ${API_LIMITS.clientsPerProcess} of one process, and besides them ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user.
+As many again get \`hello\`, and their requests wait for a free connection. A client gets \`too-many-clients\` after a minute of waiting, or at once if the queue is full.
 
 ## Access
 

@@ -1,10 +1,13 @@
 // Tests access control at the control socket of a real node: read-only users, users who may make changes, and denied users.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { chmodSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { connectApi } from "../../runtime/client/connection.ts";
+import { API_LIMITS } from "../../runtime/protocol/control/schema.ts";
 import { Cluster, type ClusterNode, type CommandResult, PROGRAM, pairs } from "../lab/cluster.ts";
 
 /** IDs that no user or group of this machine has. */
@@ -117,4 +120,23 @@ test("SIGHUP reopens a renamed audit log", { skip }, async (t) => {
   await cluster.until("a new audit", () => statSync(audit, { throwIfNoEntry: false }));
   as([LOOK], node, "events");
   await cluster.until("a line in it", () => linesOf(audit).find(({ call }) => call === "events"));
+});
+
+test("read-only users who take all their connections leave those of root alone", { skip }, async (t) => {
+  const { node } = await begin(t);
+  const held = await connectApi(node.socketPath);
+  t.after(() => held.close());
+
+  // It reports the first refusal, so by then its slots and its queue are full.
+  const flood = `for (let i = 0; i < ${3 * API_LIMITS.readers}; i += 1) require("net").connect(process.argv[1])
+    .on("error", () => {}).on("data", (line) => /too-many-clients/.test(line) && console.log("full"));`;
+  for (const uid of [ANN, ANN + 1]) {
+    const who = ["--reuid", `${uid}`, "--regid", `${uid}`, "--groups", `${LOOK}`];
+    const reader = spawn("setpriv", [...who, process.execPath, "-e", flood, node.socketPath], { cwd: "/" });
+    t.after(() => reader.kill());
+    await once(reader.stdout, "data");
+  }
+
+  assert.equal((await held.call("member-list", {})).nodes.length, 1);
+  assert.equal(as([CHANGE], node, "cib", "query").code, 0);
 });

@@ -58,12 +58,17 @@ export const API_LIMITS = {
   checkedElements: 2_000_000,
   /** Longest line that a client accepts. */
   replyBytes: 128 * 1024 * 1024,
-  clients: 32,
+  /** Connections with full access, and how many of them one process may have. Further ones wait. */
+  clients: 1024,
+  clientsPerProcess: 640,
+  /** The same for read-only users, who have connections of their own. */
+  readers: 64,
+  readersPerUser: 48,
   /** Pending requests of one client. */
   requestsInFlight: 64,
   /** Unsent pushes of one client, in bytes; beyond it pushes are dropped and counted. */
   pushBacklogBytes: 1024 * 1024,
-  /** Unsent bytes at which a client is disconnected. */
+  /** Unsent bytes at which a client is disconnected. All read-only clients together have no more. */
   replyBacklogBytes: 256 * 1024 * 1024,
   /** Events kept for new subscribers. */
   recentEvents: 500,

@@ -1,99 +1,111 @@
-// Eviction of control socket clients when there are too many, or when they use too much memory.
+// Clients of the control socket wait for a slot and for memory. Only one that stalls is disconnected.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ClientSlots, type SlotHolder } from "../../../runtime/api/client-slots.ts";
+import { ClientSlots, MAX_WAIT_MS, type SlotHolder } from "../../../runtime/api/client-slots.ts";
+import { takeTurn } from "../../../runtime/api/turns.ts";
+import { SLICE_MS } from "../../../runtime/os/concurrency.ts";
 import { LineReader } from "../../../runtime/protocol/control/lines.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
 interface Fake extends SlotHolder {
-  name: string;
-  importance: number;
-  lastActive: number;
+  state: "waiting" | "served" | "held" | "evicted";
+  receivedBytes: number;
   unfinishedBytes: number;
   unreadBytes: number;
 }
 
-/** Slots filled with these clients in order of arrival, and the clients evicted since. */
-function slotsWith(t: TestContext, capacity: number, ...given: Partial<Fake>[]) {
-  const slots = new ClientSlots<Fake>(capacity);
+/** Slots to which these clients have come, in this order. */
+function slotsWith(t: TestContext, clients: number, perOwner: number, ...given: Partial<Fake>[]) {
+  const slots = new ClientSlots<Fake>({ clients, perOwner });
   t.after(() => slots.close());
-  const ended: string[] = [];
-  const enter = (facts: Partial<Fake>): Fake => {
+  const members = given.map((facts, at) => {
     const member: Fake = {
-      name: "new",
-      importance: 0,
+      state: "waiting",
+      owner: at,
+      receivedBytes: 0,
       unfinishedBytes: 0,
       unreadBytes: 0,
-      lastActive: slots.tick(),
       ...facts,
+      admit() {
+        member.state = "served";
+      },
+      setHeld(isHeld) {
+        member.state = isHeld ? "held" : "served";
+      },
       evict() {
-        ended.push(member.name);
+        member.state = "evicted";
         slots.remove(member);
       },
     };
     slots.add(member);
     return member;
-  };
-  return { crowd: slots, ended, enter, members: given.map(enter) };
+  });
+  const memberAt = (at: number): Fake => members[at] ?? assert.fail(`no member ${at}`);
+  return { slots, members, memberAt, states: () => members.map(({ state }) => state).join(" ") };
 }
 
-test("the client with the lowest priority is evicted first, then the one idle the longest", (t) => {
-  const { ended, enter } = slotsWith(
-    t,
-    3,
-    { name: "waits for an answer", importance: 3 },
-    { name: "silent", importance: 0 },
-    { name: "silent, but heard later", importance: 0 },
-  );
-  for (let more = 0; more < 3; more += 1) enter({ importance: 2 });
-  assert.deepEqual(ended, ["silent", "silent, but heard later", "new"]);
+test("clients wait in order for a slot, in a bounded queue and for a bounded time", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const { slots, memberAt, states } = slotsWith(t, 2, 2, {}, {}, {}, {});
+  assert.equal(states(), "served served waiting waiting");
+  assert.equal(slots.hasRoomFor(9), false);
+
+  memberAt(0).evict("");
+  assert.equal(states(), "evicted served served waiting");
+  t.mock.timers.tick(MAX_WAIT_MS);
+  assert.equal(states(), "evicted served served evicted");
 });
 
-test("stalled long requests are evicted in favour of one that makes progress", (t) => {
-  const {
-    crowd: slots,
-    ended,
-    members,
-  } = slotsWith(
-    t,
-    9,
-    { name: "a", unfinishedBytes: 30 * MEBIBYTE },
-    { name: "b", unfinishedBytes: 30 * MEBIBYTE },
-    { name: "c", unfinishedBytes: 4 * MEBIBYTE },
-  );
-  const [, , last] = members;
-  assert.ok(last);
-  slots.enforceMemoryLimit(last);
-  assert.deepEqual(ended, []);
-  last.unfinishedBytes += 1;
-  slots.enforceMemoryLimit(last);
-  assert.deepEqual(ended, ["a"]);
+test("one owner fills neither the slots nor the queue", (t) => {
+  const { slots, memberAt, states } = slotsWith(t, 2, 1, { owner: 7 }, { owner: 7 }, { owner: 8 });
+  assert.equal(states(), "served waiting served");
+  assert.deepEqual([slots.hasRoomFor(7), slots.hasRoomFor(9)], [false, true]);
+
+  memberAt(2).evict("");
+  assert.equal(states(), "served waiting evicted");
+});
+
+test("without memory for all long requests, the longest proceeds and the others wait without counting as stalled", (t) => {
+  const sizes = [30 * MEBIBYTE, 31 * MEBIBYTE, 4 * MEBIBYTE, 100].map((unfinishedBytes) => ({ unfinishedBytes }));
+  const { slots, members, states } = slotsWith(t, 9, 9, ...sizes);
+  for (const member of members) slots.received(member);
+  assert.equal(states(), "held served held served");
+
+  slots.evictStalled();
+  slots.evictStalled();
+  assert.equal(states(), "served evicted served evicted");
 });
 
 test("a client that stalls in sending or reading is disconnected; an active or idle one is not", (t) => {
-  const {
-    crowd: slots,
-    ended,
-    members,
-  } = slotsWith(
-    t,
-    9,
-    { name: "sends no more", unfinishedBytes: 10 },
-    { name: "reads no more", unreadBytes: 10 },
-    { name: "sends on", unfinishedBytes: 10 },
-    { name: "reads on", unreadBytes: 10 },
-    { name: "rests" },
-  );
+  const [sending, reading] = [{ unfinishedBytes: 10 }, { unreadBytes: 10 }];
+  const { slots, memberAt, states } = slotsWith(t, 9, 9, sending, reading, sending, reading, {});
   slots.evictStalled();
-  assert.deepEqual(ended, []);
-  for (const member of members) {
-    if (member.name === "sends on") member.unfinishedBytes += 1;
-    if (member.name === "reads on") member.unreadBytes -= 1;
-  }
+  memberAt(2).receivedBytes += 1;
+  memberAt(3).unreadBytes -= 1;
   slots.evictStalled();
-  assert.deepEqual(ended, ["sends no more", "reads no more"]);
+  assert.equal(states(), "evicted evicted served served served");
+});
+
+test("when unread responses exceed their limit together, the client with most of them is named", (t) => {
+  const { slots, memberAt } = slotsWith(t, 9, 9, { unreadBytes: 4 }, { unreadBytes: 6 });
+  assert.equal(slots.slowestAbove(10), undefined);
+  assert.equal(slots.slowestAbove(9), memberAt(1));
+});
+
+test("a burst of costly steps lets other work run between them", async () => {
+  const order: string[] = [];
+  const step = async (): Promise<void> => {
+    await takeTurn();
+    await Promise.resolve();
+    for (const untilMs = performance.now() + SLICE_MS; performance.now() <= untilMs; );
+    order.push("step");
+  };
+  const steps = Promise.all([step(), step(), step()]);
+  setImmediate(() => order.push("node"));
+  await steps;
+  assert.ok(order.slice(0, 3).includes("node"), order.join());
 });
 
 test("lines are reassembled from any chunks, up to the size limit", () => {

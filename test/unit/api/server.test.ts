@@ -177,27 +177,36 @@ test("line length and the number of requests are limited", async (t) => {
   client.close();
 });
 
-test("idle clients lock nobody out: a new client evicts the least active one", async (t) => {
+test("500 clients are served at once, and one beyond the limit waits instead of displacing another", async (t) => {
   const { path } = await serve(t);
-  const working = await connectApi(path);
-  const waiting = working.call("request", { request: fence }).catch((error: unknown) => error);
-  const watching = await connectApi(path);
-  await watching.subscribe(0, () => {});
-  const silent = await Promise.all(Array.from({ length: 4 * API_LIMITS.clients }, () => connectApi(path)));
-  const operator = await connectApi(path);
-  assert.deepEqual(await operator.call("plugin-list", {}), { plugins: [] });
-  assert.deepEqual(await watching.call("plugin-list", {}), { plugins: [] });
-  const [oldest] = silent;
-  assert.match(
-    (await oldest?.closed) ?? "",
-    /32 clients are connected, and this one was the least active.*Connect again/,
-  );
-  working.close();
-  assert.match(String(await waiting), /closed here/, "it was never displaced");
-  for (const client of [watching, operator, ...silent]) client.close();
+  const clients = await Promise.all(Array.from({ length: API_LIMITS.clientsPerProcess }, () => connectApi(path)));
+  assert.ok(clients.length >= 500);
+  const late = await connectApi(path);
+  t.after(() => {
+    for (const client of [...clients, late]) client.close();
+  });
+
+  let isAnswered = false;
+  const waiting = late.call("plugin-list", {}).finally(() => {
+    isAnswered = true;
+  });
+  await Promise.all(clients.map((client) => client.call("cluster-tool", { name: "crm_node", words: [] })));
+  assert.equal(isAnswered, false);
+
+  clients[0]?.close();
+  assert.deepEqual(await waiting, { plugins: [] });
 });
 
-test("a refused client that does not read is disconnected, and takes no slot", async (t) => {
+test("long requests that exceed the memory limit together all complete", async (t) => {
+  const { path } = await serve(t);
+  const line = `{"id":1,"method":"plugin-list"}${" ".repeat(API_LIMITS.requestBytes - 100)}\n`;
+  const senders = Array.from({ length: 3 }, () => raw(path));
+  for (const { socket } of senders) socket.end(line);
+  for (const [, reply] of await Promise.all(senders.map(({ lines }) => lines())))
+    assert.deepEqual(reply, { id: 1, result: { plugins: [] } });
+});
+
+test("a refused client that does not read is disconnected", async (t) => {
   const { path, server } = await serve(t);
   const stalled = connect({ path, allowHalfOpen: true });
   stalled.on("error", () => {});
