@@ -19,6 +19,7 @@ import { AgentError } from "../../../sdk/errors.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
+import { instanceFileName } from "./instance-file.ts";
 
 /** For all of a plugin's values of one instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;
@@ -141,7 +142,7 @@ function overwrite(file: string, text: string): boolean {
 }
 
 function openInstance(directory: string, instance: string): InstanceState {
-  const file = join(directory, `${encodeURIComponent(instance)}.json`);
+  const file = join(directory, `${instanceFileName(instance)}.json`);
   let record = readRecord(file);
   const write = (changed: ReadonlyMap<string, string>): void => {
     const text = serialize(changed);

@@ -51,3 +51,10 @@ test("the host's own records are overwritten in place, longer or shorter; a plug
   state.remove("role", "host:daemon");
   assert.ok(!openStateStore(directory).instances().includes("web"));
 });
+
+test("an instance with the longest id has state, whatever its letters", () => {
+  const instance = `${"é".repeat(100)}:9999`;
+  openStateStore(directory).of(instance).set("role", "promoted");
+  assert.ok(openStateStore(directory).instances().includes(instance));
+  assert.equal(openStateStore(directory).of(instance).get("role"), "promoted");
+});
