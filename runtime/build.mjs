@@ -157,6 +157,7 @@ else {
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
     planner: join(ROOT, "runtime/node/planner/worker.ts"),
     spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
+    "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
     "demo-relay": join(ROOT, "runtime/cli/demo/relay-worker.ts"),
     "web-query": join(ROOT, "runtime/web/query-threads/worker.ts"),

@@ -31,9 +31,12 @@ import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
+import { waitForAddress } from "./node/network/address-wait.ts";
+import { watchIncarnation } from "./node/network/outdated-incarnation.ts";
 import { type NetworkLink, startNetworkThread } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { type NodeEnd, NodeHost } from "./node/node-host.ts";
+import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
@@ -41,11 +44,12 @@ import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
 import { SystemdStatus } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
-import { epochMs } from "./os/clock.ts";
+import { epochMs, nowMs } from "./os/clock.ts";
+import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
-import { takeServiceManager } from "./os/sd-notify.ts";
+import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
@@ -67,6 +71,15 @@ export interface RunningNode {
   readonly ended: Promise<NodeEnd>;
   /** Releases resources after `ended`. */
   close(): Promise<void>;
+  /** Closes this incarnation and starts the next in this process, if its end asks for that. */
+  restart(): Promise<RunningNode>;
+}
+
+/** What outlasts an incarnation. */
+interface ProcessParts {
+  readonly log: ProcessLog;
+  readonly secrets: KnownSecrets;
+  readonly manager: ServiceManager | undefined;
 }
 
 /** Run in reverse order. */
@@ -75,6 +88,8 @@ type Closers = (() => Promise<void> | void)[];
 interface NodeStart {
   readonly incarnation: Incarnation;
   readonly startedEpochMs: number;
+  /** Monotonic. */
+  readonly startedMs: number;
 }
 
 const POWER_DOMAIN = "SYSTOLE_POWER_DOMAIN";
@@ -138,9 +153,13 @@ function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
 
 /** @throws SystoleError if the node cannot start; nothing is left running. */
 export async function startNode(config: NodeConfig): Promise<RunningNode> {
-  const startedEpochMs = epochMs();
   const secrets = new KnownSecrets();
   const log = openLog({ node: config.self.name, ...config.log, redact: (text) => secrets.redact(text) });
+  return await startIncarnation(config, { log, secrets, manager: takeServiceManager(process.env) });
+}
+
+async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promise<RunningNode> {
+  const [startedEpochMs, startedMs] = [epochMs(), nowMs()];
   const keys = new KeyFiles(config.keyFile);
   // Fail on a missing key before touching anything.
   keys.read();
@@ -149,10 +168,15 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) await closer();
   };
+  const restart = async (): Promise<RunningNode> => {
+    await close();
+    return await startIncarnation(config, parts);
+  };
+
   try {
     refuseBeforeReset(config.stateDirectory);
-    const start = { incarnation: directory.incarnation, startedEpochMs };
-    return { log, close, ...(await assemble(config, keys, start, { log, secrets }, closers)) };
+    const start = { incarnation: directory.incarnation, startedEpochMs, startedMs };
+    return { log: parts.log, close, restart, ...(await assemble(config, keys, start, parts, closers)) };
   } catch (error) {
     await close();
     throw error;
@@ -198,8 +222,12 @@ function pluginSettings(config: NodeConfig) {
 }
 
 /** Reports to systemd, if it started the node with a notification socket. */
-function reportToSystemd(config: NodeConfig, host: NodeHost, network: NetworkLink): SystemdStatus | undefined {
-  const manager = takeServiceManager(process.env);
+function reportToSystemd(
+  config: NodeConfig,
+  host: NodeHost,
+  network: NetworkLink,
+  manager: ServiceManager | undefined,
+): SystemdStatus | undefined {
   return (
     manager &&
     new SystemdStatus({
@@ -210,6 +238,32 @@ function reportToSystemd(config: NodeConfig, host: NodeHost, network: NetworkLin
       givenUpMs: config.mainSilenceMs + config.detectionTimeoutMs,
     })
   );
+}
+
+function openNetwork(start: ReturnType<typeof networkStart>, { log, manager }: ProcessParts): Promise<NetworkLink> {
+  return waitForAddress(
+    () => startNetworkThread(start),
+    (text) => {
+      log.write("warn", text, { code: "address-missing" });
+      void manager?.notify(["STATUS=waiting for its cluster address"]);
+    },
+  );
+}
+
+/** Returns a function that stops watching. */
+function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, network: NetworkLink): () => void {
+  const text =
+    "The clock was wrong when this node started, so the other nodes ignore it. It starts anew with the time that is set now.";
+  const { changed, stop } = watchIncarnation({
+    incarnation,
+    startByClock: () => epochMs() - (nowMs() - startedMs),
+    isAdmitted: () => host.standing !== undefined && (host.standing.primary || host.standing.view.members.length > 1),
+    report: () => network.report(),
+    timers: realTimers,
+    onOutdated: () => host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restarts: true }),
+  });
+  host.events.listen({ event: () => undefined, changed });
+  return stop;
 }
 
 interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation"> {
@@ -250,10 +304,11 @@ async function assemble(
   config: NodeConfig,
   keys: KeyFiles,
   start: NodeStart,
-  { log, secrets }: { readonly log: Log; readonly secrets: KnownSecrets },
+  parts: ProcessParts,
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
+  const { log, secrets, manager } = parts;
   const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
@@ -264,8 +319,9 @@ async function assemble(
   const logForeignManager = (level: "warn" | "error", text: string) =>
     log.write(level, text, { code: "other-cluster" });
   closers.push(watchForeignManagers(() => machine.cib, logForeignManager));
-  const network = await startNetworkThread(
+  const network = await openNetwork(
     networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
+    parts,
   );
   closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);
@@ -314,16 +370,10 @@ async function assemble(
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed: () => {} }));
   host.start();
   closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
-  const tookMs = epochMs() - startedEpochMs;
-  log.write(
-    "info",
-    `Node ${self.name} of cluster ${config.cluster} has started in ${tookMs} ms (Systole ${here.version}).`,
-    {
-      code: "started",
-      ...here,
-    },
-  );
-  const service = reportToSystemd(config, host, network);
+  closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
+  const text = `Node ${self.name} of cluster ${config.cluster} has started in ${Math.round(nowMs() - start.startedMs)} ms (Systole ${here.version}).`;
+  log.write("info", text, { code: "started", ...here });
+  const service = reportToSystemd(config, host, network, manager);
   closers.push(() => service?.close());
   const reopenFiles = (): void => {
     log.reopen();

@@ -6,6 +6,9 @@ import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
 import { EXIT, errorText, systemCode } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
+import { openFileHelper } from "./os/files/helper-process.ts";
+import { Mounts } from "./os/files/mounts.ts";
+import { isolateForeignFiles } from "./os/files/resource-files.ts";
 import { exitImmediately, nativeProblem, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
@@ -44,7 +47,8 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   adoptOrphans();
   watchMarks();
   await prepareControlGroups(isDelegated);
-  const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
+  const logFileProblemsTo = isolateFiles(config.stateDirectory);
+  let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
   if (priority.problem !== undefined && config.warnWithoutPriority)
     node.log.write("warn", priority.problem, { code: "priority-denied" });
@@ -53,12 +57,23 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
       code: "ordinary-priority",
     });
   clearExitReason(config.socket);
-  handleSignals(node);
+  const onRestarted = handleSignals(node);
   handleBugs(node);
   allowSpawner(node);
+  logFileProblemsTo(node);
   setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
-  const { code, text, withServices } = await node.ended;
-  node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
+
+  let end = await node.ended;
+  while (end.restarts === true) {
+    node.log.write("warn", end.text, { code: "clock-set" });
+    node = await node.restart();
+    onRestarted(node);
+    end = await node.ended;
+  }
+
+  const { code, text, withServices } = end;
+  if (code === EXIT.ok) node.log.write("info", text, { code: "ended", exit: code });
+  else node.log.writeLast("error", text, { code: "ended", exit: code });
   if (code === EXIT.config) saveExitReason(config.socket, text);
   if (withServices) await killNodeProcesses(config.stateDirectory);
   // A failed node must not linger: its peers rely on its silence.
@@ -71,7 +86,9 @@ function hasRun(stateDirectory: string): boolean {
   return existsSync(stateDirectory) && readdirSync(stateDirectory).length > 0;
 }
 
-function handleSignals(node: RunningNode): void {
+/** Returns a function that hands the signals to the next incarnation. */
+function handleSignals(first: RunningNode): (next: RunningNode) => void {
+  let node = first;
   process.on("SIGHUP", () => {
     node.reopenFiles();
     node.log.write("info", "SIGHUP: the log file and the audit file were reopened.", { code: "log-reopened" });
@@ -98,6 +115,11 @@ function handleSignals(node: RunningNode): void {
       process.exit(code);
     });
   }
+
+  return (next) => {
+    node = next;
+    if (stopping) node.shutdown();
+  };
 }
 
 /** The immediate exit comes before Node.js would print the error. */
@@ -137,4 +159,15 @@ function allowSpawner({ log }: RunningNode): void {
     open: (onEnd) => new SpawnerProcess(onEnd),
     onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),
   });
+}
+
+/** Before the start, which already looks at the log files of running services. Returns a function that passes the log. */
+function isolateFiles(stateDirectory: string): (node: RunningNode) => void {
+  let log: RunningNode["log"] | undefined;
+  const callHelper = openFileHelper((text) => log?.write("warn", text, { code: "file-helper" }));
+  isolateForeignFiles({ mounts: new Mounts(["/", "/usr", process.execPath, stateDirectory]), callHelper });
+
+  return (node) => {
+    log = node.log;
+  };
 }

@@ -396,6 +396,33 @@ test("a fixed time limit has a comment with its reason", () => {
   assert.deepEqual(found, []);
 });
 
+/** Code that handles what resources name. See docs/internals/hung-file-systems.md. */
+const SERVES_RESOURCES =
+  /^runtime\/(plugin-host\/(capabilities|classes|calls)\/|plugin-host\/catalogue\/secret|os\/programs\/)/;
+
+/** Files there that may use the system directly, and for what. No resource names these paths. */
+const DIRECT_ACCESS: Readonly<Record<string, string>> = {
+  "runtime/plugin-host/capabilities/audit.ts": "the audit file",
+  "runtime/plugin-host/capabilities/state.ts": "the state directory",
+  "runtime/plugin-host/classes/systemd-units.ts": "/run/systemd",
+  "runtime/os/programs/user.ts": "/etc/passwd",
+  "runtime/os/programs/child.ts": "the spawn that run.ts has prepared",
+  "runtime/os/programs/spawner/main.ts": "the node's descriptors",
+  "runtime/os/programs/spawner/spawner-process.ts": "Node.js",
+};
+
+test("paths that resources name are reached only through os/files and os/programs/run.ts", () => {
+  const direct =
+    /^import (?!type )([^;]*) from "(?:node:(?:fs|fs\/promises|child_process)|[./a-z]*\/(?:bounded-read|atomic-file)\.ts)";/gm;
+  const isHarmless = (names: string): boolean => names.replace(/\bconstants\b|\btype \w+|[{},\s]/g, "") === "";
+  const usesSystem = ({ text }: Source): boolean =>
+    [...text.matchAll(direct)].some(([, names = ""]) => !isHarmless(names));
+
+  const found = sources.filter((source) => SERVES_RESOURCES.test(source.path) && usesSystem(source));
+
+  assert.deepEqual(found.map(({ path }) => path).sort(), Object.keys(DIRECT_ACCESS).sort());
+});
+
 test("functions and files stay within their line limits", () => {
   const long: string[] = [];
   for (const source of sources) {

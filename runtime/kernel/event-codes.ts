@@ -166,7 +166,9 @@ export const EVENT_CODES = [
   // Only in the log
   "access",
   "audit",
+  "clock-set",
   "ended",
+  "file-helper",
   "gap",
   "invited",
   "log-reopened",

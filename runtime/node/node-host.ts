@@ -71,6 +71,8 @@ export interface NodeEnd {
   readonly text: string;
   /** Also kill the processes that the node has started. */
   readonly withServices: boolean;
+  /** The process goes on with a new incarnation instead of exiting. */
+  readonly restarts?: boolean;
 }
 
 export class NodeHost {
@@ -251,6 +253,11 @@ export class NodeHost {
     this.#stopping = true;
     this.events.changed();
     this.#driver.input({ type: "shutdown" });
+  }
+
+  /** Ends without a word to the peers. For a node that none of them has admitted. */
+  abandon(end: NodeEnd): void {
+    this.#end(end);
   }
 
   /** Records an event of a plugin or an operator. */

@@ -27,3 +27,13 @@ export async function withDeadline<Result>(
     outer?.removeEventListener("abort", giveUp);
   }
 }
+
+/** For work that cannot obey a signal, such as a call on a file system that hangs: rejects with the signal's reason, and leaves the work behind. */
+export function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    signal.addEventListener("abort", onAbort);
+    void work.then(resolve, reject).then(() => signal.removeEventListener("abort", onAbort));
+  });
+}

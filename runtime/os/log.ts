@@ -83,11 +83,15 @@ function createLog(options: LogOptions): ProcessLog {
     },
     writeLast(level, text, fields) {
       this.flush();
-      try {
-        const descriptor = typeof target === "string" ? openFile(target) : target;
-        writerOf(options, (line) => writeSync(descriptor, line))(level, text, fields);
-      } catch {
-        // The disk is full, or nobody reads.
+      // The file's disk may be full, or its directory gone.
+      for (const place of typeof target === "string" ? [target, STDERR] : [target]) {
+        try {
+          if (place === STDERR) setNonBlocking(STDERR);
+          const descriptor = typeof place === "string" ? openFile(place) : place;
+          return writerOf(options, (line) => writeSync(descriptor, line))(level, text, fields);
+        } catch {
+          // Nobody may read stderr either.
+        }
       }
     },
     reopen() {

@@ -299,6 +299,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),
+    expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),
     dropIns,

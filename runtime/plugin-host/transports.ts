@@ -45,7 +45,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   };
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
-  const instance = createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
+  const instance = await createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
   const context = inProcessContextOf(instance.caller(Lifetime.until(options.signal)));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };

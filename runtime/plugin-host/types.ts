@@ -179,6 +179,8 @@ export interface PluginHost {
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */
   keepReady(used: readonly PluginReference[]): void;
+  /** Deletes the old output of instances that are not configured. Never rejects. */
+  expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
   inFlight(): readonly CallInFlight[];
   /** Long poll for a plugin's traced calls after the cursor, for `systole dev`. */
   callsAfter(kind: SandboxedKind, name: string, after?: number): Promise<TracedCalls>;

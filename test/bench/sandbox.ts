@@ -190,16 +190,16 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
       );
       const { pluginProcess } = await startIn(source, directory, program, wall);
       const { pid } = pluginProcess;
-      const monitor = (resource: string) =>
-        pluginProcess.call("monitor", [], 0, instanceOf(resource).caller(new Lifetime()));
+      const monitor = async (resource: string) =>
+        pluginProcess.call("monitor", [], 0, (await instanceOf(resource)).caller(new Lifetime()));
       await measure({ monitor, ...(pid === undefined ? {} : { pid }) }, seconds);
       await pluginProcess.close();
     }
     process.stdout.write("in this process, trusted (how transports run)\n");
     await measure(
       {
-        monitor: (resource) =>
-          dummy.spec.monitor(inProcess(inProcessContextOf(instanceOf(resource).caller(new Lifetime())))),
+        monitor: async (resource) =>
+          dummy.spec.monitor(inProcess(inProcessContextOf((await instanceOf(resource)).caller(new Lifetime())))),
       },
       seconds,
     );

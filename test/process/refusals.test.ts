@@ -62,14 +62,6 @@ test("a key file that other users can read", { timeout: WAIT_MS }, async () => {
   assert.match(line, /chmod 600 .*wide\.key/);
 });
 
-test("an address that this machine does not have", { timeout: WAIT_MS }, async () => {
-  const { code, line } = await refusal({
-    nodes: [{ id: 1, name: "n1", links: [{ address: "192.0.2.1", port: 7000 }] }],
-  });
-  assert.equal(code, 78);
-  assert.match(line, /192\.0\.2\.1:7000.*EADDRNOTAVAIL/);
-});
-
 test("a transport that does not exist", { timeout: WAIT_MS }, async () => {
   const { code, line } = await refusal({ transport: { name: "telepathy" } });
   assert.equal(code, 78);

@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfig } from "../../node/config/config.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { hasCode, SystoleError } from "../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { poll } from "../../os/poll.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -17,6 +17,8 @@ import { setInitialStickiness } from "./stickiness.ts";
 
 /** A node starts within seconds. On timeout it is left running. */
 const START_TIMEOUT_MS = 60_000;
+/** A node that starts anew has its modules loaded already. */
+const RESTART_TIMEOUT_MS = 10_000;
 /** A joining node needs a new view with its peers first. */
 const QUORUM_TIMEOUT_MS = 60_000;
 const FIRST_TOKEN_MS = 60 * 60_000;
@@ -59,12 +61,25 @@ async function launch<Result>(
   { command = ["systole"], who = thisUser() }: LaunchOptions,
   whenReady: (session: Session) => Promise<Result>,
 ): Promise<LaunchedNode & Result> {
-  const { session, logFile } = await startProcess(config, command, who);
+  const { logFile, session: first } = await startProcess(config, command, who);
+  let session = first;
+  const finish = async () => ({ logFile, members: await awaitQuorum(session), ...(await whenReady(session)) });
+
   try {
-    return { logFile, members: await awaitQuorum(session), ...(await whenReady(session)) };
+    return await finish();
+  } catch (error) {
+    // A node that is shut out starts anew when its clock is set.
+    const connection = hasCode(error, "connection-lost") ? await awaitSocket(config, RESTART_TIMEOUT_MS) : undefined;
+    if (connection === undefined) throw error;
+    session = createSession(connection, who);
+    return await finish();
   } finally {
     session.close();
   }
+}
+
+function awaitSocket({ socket }: NodeConfig, timeoutMs: number, signal?: AbortSignal) {
+  return poll(() => connectApi(socket).catch(() => undefined), { intervalMs: POLL_INTERVAL_MS, timeoutMs, signal });
 }
 
 /** Resolves with the number of members. */
@@ -73,7 +88,7 @@ async function awaitQuorum(session: Session): Promise<number> {
     const { standing } = await session.call("status", {});
     if (standing?.established === true && standing.primary) return standing.view.members.length;
   }
-  const text = `The node runs, but is not in a cluster with quorum yet. "systole status" says what it waits for.`;
+  const text = `The node runs, but is not in a cluster with quorum yet. "systole status" says what it waits for. If this machine replaces another, check its clock.`;
   throw new SystoleError("no-quorum", text, { category: "unavailable" });
 }
 
@@ -82,11 +97,7 @@ async function startProcess(config: NodeConfig, command: Command, who: string) {
   const hasUnit = config.file === join(DEFAULT_DIRECTORY, "node.json") && existsSync("/run/systemd/system");
   const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", "systole"], { stdio: "ignore" }).status === 0;
   const exited = byUnit ? undefined : spawnDetached([...command, "node", config.file], logFile);
-  const connection = await poll(() => connectApi(config.socket).catch(() => undefined), {
-    intervalMs: POLL_INTERVAL_MS,
-    timeoutMs: START_TIMEOUT_MS,
-    signal: exited,
-  });
+  const connection = await awaitSocket(config, START_TIMEOUT_MS, exited);
   if (connection !== undefined)
     return { session: createSession(connection, who), logFile: byUnit ? undefined : logFile };
   const details =

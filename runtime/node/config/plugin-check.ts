@@ -15,14 +15,14 @@ import { transportLoader } from "../../plugin-host/transports.ts";
 import type { NodeConfig } from "./config.ts";
 
 /** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
-function checkParameters(
+async function checkParameters(
   schema: Manifest["parameters"],
   given: Readonly<Record<string, unknown>>,
   who: string,
   key: string,
-): void {
+): Promise<void> {
   try {
-    readParameters(schema, resolveSecrets(given, who).given, who);
+    readParameters(schema, (await resolveSecrets(given, who)).given, who);
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
     const advice = `Correct ${key} in the node's configuration file.`;
@@ -53,11 +53,16 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
     const found = await transportLoader({ ...sources, stateDirectory: directory }).find("transport", transport.name);
     const { manifest } = await importTransport(found.source);
     const who = `transport-${transport.name} (${transport.name})`;
-    checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
+    await checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
     if (config.arbiter !== undefined) {
       const { plugin, parameters } = config.arbiter;
       const arbiter = await processes.load("arbiter", plugin);
-      checkParameters(arbiter.manifest.parameters, parameters, `arbiter (${plugin})`, "quorum.arbiter.parameters");
+      await checkParameters(
+        arbiter.manifest.parameters,
+        parameters,
+        `arbiter (${plugin})`,
+        "quorum.arbiter.parameters",
+      );
     }
     const all = await processes.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);

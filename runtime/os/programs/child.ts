@@ -24,8 +24,8 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
     | {
         readonly role: "service";
         readonly mark: Mark | undefined;
-        /** The descriptor of its log file. It must stay open until the start has settled. */
-        readonly output: number;
+        /** The descriptor of its log file, which must stay open until the start has settled. Or a path, which the process opens: see indirect-start.ts. */
+        readonly output: number | string;
       }
   );
 
@@ -59,7 +59,8 @@ function spawnProcess(request: ChildRequest): ChildProcess {
   const { file, args, directory: cwd, env } = request;
   const common = { cwd, env, detached: true };
   if (request.role === "service") {
-    const { mark, output } = request;
+    const { mark } = request;
+    const output = typeof request.output === "number" ? request.output : "ignore";
     return startMarked(mark, () =>
       startUnprotected(() => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
     );

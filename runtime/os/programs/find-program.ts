@@ -1,19 +1,58 @@
-// Checks for a program and its working directory, to explain why it cannot be started.
+// Looks for a program and its working directory, on the node's own file systems or on any.
 
-import { type Stats, statSync } from "node:fs";
 import { resolve } from "node:path";
+import { fileCall, firstFile, isForeign, ownFacts, readOwnFile, visibleFacts } from "../files/resource-files.ts";
 
-/** Undefined for whatever this process cannot see: a missing file, or one below a directory that it may not search. */
-export function visibleStats(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
+export interface ProgramSearch {
+  readonly program: string;
+  readonly directory: string;
+  /** The PATH in which a bare name is searched. */
+  readonly path: string | undefined;
 }
 
-/** Whether there is a file for `program`, executable or not. A bare name is searched in `path`. */
-export function isInstalled(program: string, directory: string, path = ""): boolean {
-  const places = program.includes("/") ? [program] : path.split(":").map((entry) => `${entry}/${program}`);
-  return places.some((place) => visibleStats(resolve(directory, place))?.isFile() === true);
+/** As much as Linux reads of a script's first line. */
+const SHEBANG_BYTES = 256;
+/** As many as Linux follows. */
+const MAX_INTERPRETERS = 4;
+const ANYBODY_MAY_EXECUTE = 0o111;
+
+function placesOf({ program, directory, path = "" }: ProgramSearch): string[] {
+  const places = program.includes("/") ? [program] : path.split(":").map((entry) => `${entry || "."}/${program}`);
+  return places.map((place) => (place.startsWith("/") ? place : `${resolve(directory)}/${place}`));
+}
+
+/** The first place that has a file for the program, executable or not. */
+export function findProgram(search: ProgramSearch): Promise<string | undefined> {
+  return firstFile(placesOf(search));
+}
+
+/** Rejects with the error that the system would report for the start. */
+export async function checkStart(search: ProgramSearch): Promise<void> {
+  const hasDirectory = (await visibleFacts(search.directory))?.type === "directory";
+  const place = hasDirectory ? await findProgram(search) : undefined;
+  if (place === undefined) throw Object.assign(new Error("no such file or directory"), { code: "ENOENT" });
+
+  await fileCall("checkExecutable", place);
+}
+
+function hasForeignInterpreter(file: string, directory: string, depth = 1): boolean {
+  const head = ownFacts(file)?.type === "file" ? readOwnFile(file, SHEBANG_BYTES) : undefined;
+  const named = /^#![ \t]*(\S+)/.exec(head?.toString() ?? "")?.[1];
+  if (named === undefined || depth > MAX_INTERPRETERS) return false;
+
+  const interpreter = resolve(directory, named);
+  return isForeign(interpreter) || hasForeignInterpreter(interpreter, directory, depth + 1);
+}
+
+/** Whether the start would touch a foreign file system before the program is loaded. */
+export function isForeignStart(search: ProgramSearch): boolean {
+  if (isForeign(search.directory)) return true;
+
+  for (const place of placesOf(search)) {
+    if (isForeign(place)) return true;
+    const facts = ownFacts(place);
+    if (facts?.type === "file" && (facts.mode & ANYBODY_MAY_EXECUTE) !== 0)
+      return hasForeignInterpreter(place, search.directory);
+  }
+  return false;
 }

@@ -2,32 +2,31 @@
 
 import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { unlessAborted } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
+import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
-import { isInstalled, visibleStats } from "./find-program.ts";
+import { checkStart, findProgram, isForeignStart, type ProgramSearch } from "./find-program.ts";
+import { indirectStart } from "./indirect-start.ts";
 import { resourceStarts } from "./spawner/start-queue.ts";
-import { startAsUser } from "./user.ts";
+import { SETPRIV, startAsUser } from "./user.ts";
 
 /** For stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
 /** Between SIGTERM and SIGKILL, when a command is aborted. */
 const KILL_GRACE_MS = 500;
 
-/** Explains why a program could not be started. `path` is the PATH that was searched. */
-export function startError(
-  program: string,
-  directory: string,
-  error: unknown,
-  path = environmentFor({})["PATH"],
-): AgentError {
+/** Explains why a program could not be started. */
+async function startError(search: ProgramSearch, error: unknown): Promise<AgentError> {
+  const { program, directory } = search;
   const code = systemCode(error);
   const missing = { systemCode: "ENOENT" };
   // execvp(3) reports EACCES for a missing program, too, if any directory in PATH may not be searched.
-  const isNotInPath = code === "EACCES" && !program.includes("/") && !isInstalled(program, directory, path);
+  const isNotInPath = code === "EACCES" && !program.includes("/") && (await findProgram(search)) === undefined;
   if (code === "ENOENT" || code === "ENOTDIR" || isNotInPath) {
-    if (visibleStats(directory)?.isDirectory() !== true) {
+    if ((await visibleFacts(directory))?.type !== "directory") {
       return new AgentError(
         "arguments",
         `The working directory ${directory} does not exist on this node, so ${program} was not started.`,
@@ -47,8 +46,12 @@ export function startError(
       { systemCode: code },
     );
   }
+  return failedStart(program, error);
+}
+
+function failedStart(program: string, error: unknown): AgentError {
   return new AgentError("generic", `The program ${program} could not be started: ${errorText(error)}.`, {
-    systemCode: code || undefined,
+    systemCode: systemCode(error) || undefined,
   });
 }
 
@@ -67,15 +70,24 @@ export async function startChild(
   { signal, forResource: resource }: Pick<RunContext, "signal" | "forResource">,
 ): Promise<Child> {
   signal.throwIfAborted();
+  const search = { program, directory: request.directory, path: request.env["PATH"] };
   try {
+    const isIndirect =
+      (request.role === "service" && typeof request.output === "string") ||
+      isForeignStart({ ...search, program: request.file });
+    // A shell or setpriv would report a missing program on the program's own output.
+    if (isIndirect || request.file === SETPRIV) await unlessAborted(checkStart(search), signal);
+
+    const start = isIndirect ? indirectStart(request) : request;
     const child = await (resource === undefined
-      ? spawnChild(request)
-      : resourceStarts.start(request, { resource, signal }));
+      ? spawnChild(start)
+      : resourceStarts.start(start, { resource, signal }));
     if (request.role === "program") trackProgram(child);
     return child;
   } catch (cause) {
     signal.throwIfAborted();
-    throw Object.assign(startError(program, request.directory, cause, request.env["PATH"]), { cause });
+    const explained = startError(search, cause).catch((error: unknown) => failedStart(program, error));
+    throw Object.assign(await unlessAborted(explained, signal), { cause });
   }
 }
 
@@ -121,7 +133,7 @@ export async function runCommand(
   const { signal, childEnvironment, user, isAgent = false } = context;
   const { directory = "/", input } = options;
   signal.throwIfAborted();
-  const started = startAsUser(options.user, { program, args, directory }, (variables) =>
+  const started = startAsUser(options.user, { program, args }, (variables) =>
     environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const hasInput = input !== undefined;

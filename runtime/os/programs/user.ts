@@ -4,9 +4,8 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { AgentError } from "../../../sdk/errors.ts";
-import { isInstalled } from "./find-program.ts";
 
-const SETPRIV = "/usr/bin/setpriv";
+export const SETPRIV = "/usr/bin/setpriv";
 const PASSWD = "/etc/passwd";
 const USER_NAME = /^[A-Za-z_][\w.-]*\$?$/;
 
@@ -24,8 +23,8 @@ interface Account {
   readonly home: string;
 }
 
-function findAccount(name: string): Account | undefined {
-  if (!USER_NAME.test(name)) return undefined;
+export function findAccount(name: string): Account | undefined {
+  if (!USER_NAME.test(name) || !existsSync(PASSWD)) return undefined;
   const lines = readFileSync(PASSWD, "utf8").split("\n");
   const [, , uid = "", gid = "", , home = ""] = lines.find((one) => one.startsWith(`${name}:`))?.split(":") ?? [];
   return /^\d+$/.test(uid) && /^\d+$/.test(gid) ? { uid: Number(uid), gid: Number(gid), home: home || "/" } : undefined;
@@ -37,7 +36,7 @@ function findAccount(name: string): Account | undefined {
  */
 export function startAsUser(
   user: string | undefined,
-  { program, args, directory }: { program: string; args: readonly string[]; directory: string },
+  { program, args }: { readonly program: string; readonly args: readonly string[] },
   environment: (variables: Variables) => Variables,
 ): ProgramStart {
   if (user === undefined) return { file: program, args, env: environment({}) };
@@ -54,13 +53,6 @@ export function startAsUser(
     new AgentError("privileges", `${program} cannot be started as the user ${user}: ${why}.`);
   if (own !== 0) throw refuse("this node does not run as root");
   if (!existsSync(SETPRIV)) throw refuse(`${SETPRIV} is missing; install the package util-linux`);
-  // setpriv would report a missing program on the program's own output.
-  if (!isInstalled(program, directory, env["PATH"]))
-    throw new AgentError(
-      "not-installed",
-      `The program ${program} is not installed on this node: install it, or correct its path.`,
-      { systemCode: "ENOENT" },
-    );
   const become = [`--reuid=${account.uid}`, `--regid=${account.gid}`, "--init-groups", "--"];
   return { file: SETPRIV, args: [...become, program, ...args], env };
 }

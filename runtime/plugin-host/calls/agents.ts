@@ -93,7 +93,8 @@ export class AgentCalls {
   async #attempt(invocation: Invocation, lifetime: Lifetime, endsMs: number): Promise<Attempt> {
     const { resource, parameters } = invocation.call;
     try {
-      const { missing, ...resolved } = this.#secrets.resolve(resource.id, parameters);
+      const { missing, ...resolved } = await this.#secrets.resolve(resource.id, parameters);
+      lifetime.throwIfOver();
       if (missing !== undefined && !invocation.isLenient)
         throw new AgentError("not-installed", `${resource.id}: ${missing}`);
       this.#warnOfSecret(resource.id, missing);

@@ -83,7 +83,7 @@ export class AlertCalls {
   async #deliver({ sink, alert, timeoutMs }: AlertCall, lifetime: Lifetime): Promise<AlertOutcome> {
     const endsMs = performance.now() + timeoutMs;
     const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
-    const instance = this.#instance(sink, manifest);
+    const instance = await this.#instance(sink, manifest);
     if (alert === undefined) return { outcome: "done" };
     try {
       const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
@@ -98,12 +98,12 @@ export class AlertCalls {
     return { outcome: "done" };
   }
 
-  #instance(sink: AlertCall["sink"], manifest: Manifest): Instance {
+  async #instance(sink: AlertCall["sink"], manifest: Manifest): Promise<Instance> {
     const settings = JSON.stringify([sink.recipient, sink.parameters]);
     const last = this.#instances.get(sink.id);
     if (last?.manifest === manifest && last.settings === settings) return last.instance;
     const more = given({ recipient: sink.recipient });
-    const instance = createInstance(manifest, sink.id, sink.parameters, this.#deps, more);
+    const instance = await createInstance(manifest, sink.id, sink.parameters, this.#deps, more);
     setBounded(this.#instances, sink.id, { instance, manifest, settings }, MAX_CACHED_INSTANCES);
     return instance;
   }

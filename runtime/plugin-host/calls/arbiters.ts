@@ -45,7 +45,7 @@ export class ArbiterCalls {
     let instance: Instance | undefined;
     try {
       const { manifest, pluginProcess } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
-      instance = createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
+      instance = await createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
       const caller = instance.caller(lifetime);
       if (call.verb === "read") return readOutcome(await pluginProcess.call("read", [], 0, caller));
       const { text, expectedTag } = call;

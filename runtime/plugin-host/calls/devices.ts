@@ -71,7 +71,7 @@ async function performDeviceCall(
   let instance: Instance | undefined;
   try {
     const { manifest, pluginProcess } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
-    instance = createInstance(manifest, device.id, device.parameters, deps);
+    instance = await createInstance(manifest, device.id, device.parameters, deps);
     const caller = instance.caller(lifetime, endsMs);
     if (call.verb === "check") {
       if (manifest.functions.includes("check")) await pluginProcess.call("check", [], 0, caller);

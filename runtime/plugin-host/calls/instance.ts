@@ -130,14 +130,14 @@ function throttleDenials(notify: (text: string, code: PluginError["code"]) => vo
 }
 
 /** `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`, and AgentError for a missing secret. */
-export function createInstance(
+export async function createInstance(
   plugin: Manifest,
   resource: string,
   parameters: Readonly<Record<string, unknown>>,
   deps: InstanceDeps,
   more: Readonly<Record<string, unknown>> = {},
-): Instance {
-  const resolved = resolveSecrets(parameters, describeInstance(plugin, resource), resource);
+): Promise<Instance> {
+  const resolved = await resolveSecrets(parameters, describeInstance(plugin, resource), resource);
   return bindInstance(plugin, resource, resolved, deps, more, readParameters);
 }
 

@@ -124,7 +124,10 @@ export class PluginAgents {
       if (reportProblem !== undefined) this.#warnOfReport(id, reportProblem);
       if (call.verb === "stop" && result.outcome.outcome === "done" && manifest.permissions.promotionScore === true)
         this.#deps.onAttribute(promotionAttribute(id), null);
-      attempt = { ...result, ...given({ changed: configured && changedNames(id, instance, manifest, configured) }) };
+      attempt = {
+        ...result,
+        ...given({ changed: configured && (await changedNames(id, instance, manifest, configured)) }),
+      };
     } catch (error) {
       attempt = { outcome: failureOutcome(error) };
     }
@@ -177,14 +180,14 @@ function bindLeniently(make: (read: typeof readParameters) => Instance): BoundIn
 }
 
 /** The parameters of the instance that differ in the configuration. None if that is invalid. */
-function changedNames(
+async function changedNames(
   id: string,
   { params }: Instance,
   manifest: Manifest,
   configured: AgentCall["parameters"],
-): string[] {
+): Promise<string[]> {
   try {
-    const { values } = readParameters(manifest.parameters, resolveSecrets(configured, id).given, "");
+    const { values } = readParameters(manifest.parameters, (await resolveSecrets(configured, id)).given, "");
     const names = Object.keys(manifest.parameters.properties);
     return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
   } catch {

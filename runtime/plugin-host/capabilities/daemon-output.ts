@@ -1,24 +1,26 @@
-// Bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too long is truncated to its tail, which is safe because
-// the daemon only appends.
+// Opens and bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too long is truncated to its tail, which is
+// safe because the daemon only appends.
 //
 // A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's descriptors.
 
-import {
-  closeSync,
-  constants,
-  type FSWatcher,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  readSync,
-  statfsSync,
-  statSync,
-  watch,
-  writeSync,
-} from "node:fs";
+import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
+import type { FileFacts } from "../../os/files/calls.ts";
+import {
+  fileCall,
+  isForeign,
+  type OpenFile,
+  openFile,
+  ownFacts,
+  visibleFacts,
+  watchOwnFile,
+} from "../../os/files/resource-files.ts";
+import { poll } from "../../os/poll.ts";
+import type { Child } from "../../os/programs/child.ts";
+import { isStartingIndirectly } from "../../os/programs/indirect-start.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Limit of a file that the host manages. */
@@ -30,37 +32,42 @@ const KEPT_BYTES = 64 * 1024;
 /** Poll intervals for a growing file, and for one that cannot be watched. */
 const GROWING_POLL_MS = 50;
 const IDLE_POLL_MS = 1_000;
+/** A shell opens the file within milliseconds. */
+const HANDOVER_POLL_MS = 20;
 const QUOTED_CHARACTERS = 400;
 /** More is read and redacted first: a secret that the cut divides would not be recognized. */
 const REDACTED_BYTES = 16_384;
+/** The report of an exit does not wait longer for the last output. */
+const QUOTE_TIMEOUT_MS = 1_000;
 
-/** Follows no link and never blocks on a FIFO: this is the node's main thread. */
-const SAFE_OPEN_FLAGS = constants.O_NOFOLLOW | constants.O_NONBLOCK;
-const APPENDING = constants.O_APPEND | SAFE_OPEN_FLAGS;
+/** Never blocks on a FIFO. */
+const APPENDING = constants.O_APPEND | constants.O_NONBLOCK;
 
-/** An open file. `file` is its device and inode. */
 export interface Output {
-  readonly descriptor: number;
-  readonly file: string;
+  readonly file: OpenFile;
+  /** Device and inode. */
+  readonly identity: string;
 }
 
-function identityOf(descriptor: number): string {
-  const { dev, ino } = fstatSync(descriptor, { bigint: true });
-  return `${dev}:${ino}`;
+/** The service's disk is the service's problem. */
+function ignoreSystemError(error: unknown): undefined {
+  if (systemCode(error) === "") throw error;
+  return undefined;
 }
 
 /** Opens in append mode, so that the file can be truncated while the daemon writes. */
-export function openOutput(path: string, fresh: boolean): Output {
-  let descriptor: number | undefined;
+export async function openOutput(path: string, fresh: boolean): Promise<Output> {
+  let file: OpenFile | undefined;
   try {
-    descriptor = openSync(path, APPENDING | constants.O_WRONLY | constants.O_CREAT, 0o600);
-    const stats = fstatSync(descriptor);
-    if (!stats.isFile() && !stats.isCharacterDevice()) throw new Error("it is neither a file nor a device");
-    if (stats.isFile() && stats.nlink > 1) throw new Error("it has another name elsewhere, a hard link");
-    if (fresh) ftruncateSync(descriptor);
-    return { descriptor, file: identityOf(descriptor) };
+    file = await openFile(path, APPENDING | constants.O_NOFOLLOW | constants.O_WRONLY | constants.O_CREAT);
+    const { type, nlink, size, identity } = ownFacts(file.path) ?? (await fileCall("stat", file.path));
+    if (type !== "file" && type !== "character-device") throw new Error("it is neither a file nor a device");
+    if (type === "file" && nlink > 1) throw new Error("it has another name elsewhere, a hard link");
+
+    if (fresh && size > 0) await fileCall("write", file.path, new Uint8Array(), constants.O_TRUNC);
+    return { file, identity };
   } catch (error) {
-    if (descriptor !== undefined) closeSync(descriptor);
+    await file?.close().catch(ignoreSystemError);
     throw new AgentError(
       "arguments",
       `The log file ${path} cannot be opened (${errorText(error)}): correct its path or permissions.`,
@@ -68,25 +75,24 @@ export function openOutput(path: string, fresh: boolean): Output {
   }
 }
 
-/** The tail of a daemon's output, for a message. */
-export function lastOutput(path: string, redact: (text: string) => string): string {
-  let descriptor: number | undefined;
-  try {
-    descriptor = openSync(path, constants.O_RDONLY | SAFE_OPEN_FLAGS);
-    const output = redact(readTail(descriptor, REDACTED_BYTES).toString("utf8"));
-    return oneLine(output.slice(-QUOTED_CHARACTERS), QUOTED_CHARACTERS);
-  } catch {
-    return "";
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
+/** Closes the file once the daemon, if there is one, has it: a file of the helper is opened by the new process itself. */
+export async function closeOutput({ file }: Output, daemon?: Child): Promise<void> {
+  if (daemon !== undefined && file.descriptor === undefined) {
+    const hasFile = () => daemon.hasExited || !isStartingIndirectly(daemon.pid, file.path);
+    await poll(hasFile, { intervalMs: HANDOVER_POLL_MS });
   }
+  await file.close().catch(ignoreSystemError);
 }
 
-function readTail(descriptor: number, bytes: number): Buffer {
-  const stats = fstatSync(descriptor);
-  const size = stats.isFile() ? stats.size : 0;
-  const buffer = Buffer.alloc(Math.min(size, bytes));
-  return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, Math.max(0, size - buffer.length)));
+/** The tail of a daemon's output, for a message. */
+export async function lastOutput(path: string, redact: (text: string) => string): Promise<string> {
+  try {
+    const reading = fileCall("readTail", path, REDACTED_BYTES, constants.O_NOFOLLOW);
+    const tail = await withDeadline(QUOTE_TIMEOUT_MS, (signal) => unlessAborted(reading, signal));
+    return oneLine(redact(tail.toString("utf8")).slice(-QUOTED_CHARACTERS), QUOTED_CHARACTERS);
+  } catch {
+    return "";
+  }
 }
 
 export interface LogFile {
@@ -98,89 +104,73 @@ export interface LogFile {
   readonly named: boolean;
 }
 
-/** Opens the file by name, or through the daemon's descriptors if the name now refers to another file. */
-function reopen({ path, file, pid }: LogFile): number | undefined {
-  const candidates = [
-    { path, flags: APPENDING | constants.O_RDWR },
-    ...(file === undefined
-      ? []
-      : [1, 2].map((one) => ({
-          path: `/proc/${pid}/fd/${one}`,
-          flags: constants.O_RDWR | constants.O_APPEND | constants.O_NONBLOCK,
-        }))),
-  ];
-  for (const candidate of candidates) {
-    let descriptor: number | undefined;
-    try {
-      descriptor = openSync(candidate.path, candidate.flags);
-      const stats = fstatSync(descriptor);
-      if (stats.isFile() && stats.nlink <= 1 && (file === undefined || identityOf(descriptor) === file))
-        return descriptor;
-    } catch {
-      // Missing, or not accessible.
-    }
-    if (descriptor !== undefined) closeSync(descriptor);
+function isLogFile({ type, nlink, identity }: FileFacts, { file }: LogFile): boolean {
+  return type === "file" && nlink <= 1 && (file === undefined || identity === file);
+}
+
+/** Finds the file by name, or through the daemon's descriptors if the name now refers to another file. */
+async function locate(logFile: LogFile): Promise<{ readonly path: string; readonly size: number } | undefined> {
+  const descriptors = logFile.file === undefined ? [] : [1, 2].map((one) => `/proc/${logFile.pid}/fd/${one}`);
+  for (const path of [logFile.path, ...descriptors]) {
+    const facts = await (path === logFile.path ? fileCall("lstat", path).catch(ignoreSystemError) : visibleFacts(path));
+    if (facts !== undefined && isLogFile(facts, logFile)) return { path, size: facts.size };
   }
   return undefined;
 }
 
-/** By the descriptor, since the file's directory may have been renamed. */
-function freeShareOf(descriptor: number): number {
-  const { bavail, blocks } = statfsSync(`/proc/self/fd/${descriptor}`);
-  return blocks === 0 ? 1 : bavail / blocks;
-}
+const freeShareOf = (path: string): Promise<number> => fileCall("freeShare", path);
 
-/** Truncates the file to its tail if it is too long. Returns the size, or undefined if the file is gone. */
-export function truncateOutput(logFile: LogFile, freeShare = freeShareOf): number | undefined {
-  const descriptor = reopen(logFile);
-  if (descriptor === undefined) return undefined;
+/** Truncates the file to its tail if it is too long. Resolves to the size, or to undefined if the file is gone. */
+export async function truncateOutput(logFile: LogFile, freeShare = freeShareOf): Promise<number | undefined> {
+  const found = await locate(logFile);
+  if (found === undefined) return undefined;
+  const { path, size } = found;
+  if (size <= (logFile.named ? MAX_CUSTOM_BYTES : MAX_MANAGED_BYTES)) return size;
+  if (logFile.named && (await freeShare(path)) >= FREE_SHARE) return size;
+
+  const file = await openFile(path, constants.O_RDWR | APPENDING | (path === logFile.path ? constants.O_NOFOLLOW : 0));
   try {
-    const { size } = fstatSync(descriptor);
-    if (size <= (logFile.named ? MAX_CUSTOM_BYTES : MAX_MANAGED_BYTES)) return size;
-    if (logFile.named && freeShare(descriptor) >= FREE_SHARE) return size;
-    const end = readTail(descriptor, KEPT_BYTES);
-    ftruncateSync(descriptor);
-    const output = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
-    writeSync(descriptor, output);
-    writeSync(descriptor, end.subarray(end.indexOf("\n") + 1));
-    return fstatSync(descriptor).size;
+    // The name may refer to another file by now.
+    if (!isLogFile(await fileCall("stat", file.path), logFile)) return size;
+
+    const end = await fileCall("readTail", file.path, KEPT_BYTES, 0);
+    const note = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
+    const kept = Buffer.concat([Buffer.from(note), end.subarray(end.indexOf("\n") + 1)]);
+    // Not appended: the daemon may write first, and the note belongs at the top.
+    await fileCall("write", file.path, kept, constants.O_TRUNC);
+    return kept.length;
   } finally {
-    closeSync(descriptor);
+    await file.close();
   }
 }
 
-/** Polls one file while it grows, and watches it otherwise. */
+/** Polls one file while it grows, and watches it otherwise. Its checks do not overlap, so a file system that hangs holds at most one. */
 class GuardedFile {
   readonly #logFile: LogFile;
   #watcher: FSWatcher | undefined;
   #timer: NodeJS.Timeout | undefined;
   #size = -1;
+  #isClosed = false;
 
   constructor(logFile: LogFile) {
     this.#logFile = logFile;
-    this.#check();
+    this.#checkIn(0);
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#watcher?.close();
     clearTimeout(this.#timer);
   }
 
-  /** A full or failing disk is the service's problem, and must not end the node. */
-  #check(): void {
-    try {
-      this.#truncate();
-    } catch (error) {
-      if (systemCode(error) === "") throw error;
-      this.#checkIn(IDLE_POLL_MS);
-    }
-  }
-
-  #truncate(): void {
+  async #check(): Promise<void> {
     const before = this.#size;
-    const size = truncateOutput(this.#logFile);
+    const size = await truncateOutput(this.#logFile).catch((error: unknown) => ignoreSystemError(error) ?? null);
+    if (this.#isClosed) return;
+    if (size === null || isForeign(this.#logFile.path)) return this.#checkIn(IDLE_POLL_MS);
     // Not a regular file, or gone with its daemon: it cannot grow.
     if (size === undefined) return;
+
     this.#size = size;
     if (size !== before) this.#checkIn(GROWING_POLL_MS);
     else if (!this.#watch()) this.#checkIn(IDLE_POLL_MS);
@@ -190,22 +180,19 @@ class GuardedFile {
     this.#watcher?.close();
     this.#watcher = undefined;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#check(), pauseMs).unref();
+    this.#timer = setTimeout(() => void this.#check(), pauseMs).unref();
   }
 
   /** False if watching is impossible: watches go by name, and the name may refer to another file now. */
   #watch(): boolean {
-    const { path, file } = this.#logFile;
-    try {
-      const watcher = watch(path, { persistent: false }, () => this.#checkIn(0));
-      this.#watcher = watcher.on("error", () => this.#checkIn(IDLE_POLL_MS));
-      const { dev, ino, size } = statSync(path, { bigint: true });
-      // It may have grown before the watch began.
-      if (size !== BigInt(this.#size)) this.#checkIn(0);
-      return file === undefined || file === `${dev}:${ino}`;
-    } catch {
-      return false;
-    }
+    const { path } = this.#logFile;
+    this.#watcher = watchOwnFile(path, () => this.#checkIn(0));
+    const facts = ownFacts(path);
+    if (this.#watcher === undefined || facts === undefined || !isLogFile(facts, this.#logFile)) return false;
+
+    // It may have grown before the watch began.
+    if (facts.size !== this.#size) this.#checkIn(0);
+    return true;
   }
 }
 

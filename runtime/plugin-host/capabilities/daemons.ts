@@ -5,8 +5,6 @@
 // group. Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 
 import { randomUUID } from "node:crypto";
-import { closeSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { isMainThread } from "node:worker_threads";
 import type { Static } from "typebox";
@@ -39,7 +37,8 @@ import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startAsUser } from "../../os/programs/user.ts";
 import type { Lifetime } from "../lifetime.ts";
-import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
+import { closeOutput, lastOutput, OutputGuard } from "./daemon-output.ts";
+import { expireOutput, managedOutput, prepareOutput } from "./output-directory.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
@@ -86,6 +85,8 @@ export interface Daemons {
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   stopAll(signal: AbortSignal): Promise<void>;
+  /** Deletes the old output of instances that are not configured and have no daemon. */
+  expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
   /** Leaves the daemons running. */
   close(): void;
 }
@@ -167,7 +168,7 @@ async function formatExit(record: DaemonRecord, exits: Exits, instance: string, 
   const status = child?.pid === record.identity.pid ? await exitStatusOf(child) : undefined;
   const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
   const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;
-  const output = lastOutput(record.logFile, redact);
+  const output = await lastOutput(record.logFile, redact);
   return `${record.program} (pid ${record.identity.pid}) ended ${how}${output === "" ? "" : `; its last output: ${output}`}`;
 }
 
@@ -203,20 +204,20 @@ async function launch(
   if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
   const token = randomUUID();
   const directory = options.directory ?? "/";
-  const started = startAsUser(options.user, { program, args, directory }, (variables) =>
+  const started = startAsUser(options.user, { program, args }, (variables) =>
     environmentFor({ ...deps.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
   );
-  mkdirSync(deps.outputFolder, { recursive: true, mode: 0o700 });
-  const logFile = options.logFile ?? join(deps.outputFolder, `${encodeURIComponent(instance)}.log`);
-  const output = openOutput(logFile, options.logFile === undefined);
+  const { logFile, output } = await prepareOutput(deps.outputFolder, instance, options.logFile, signal);
   const state = deps.states.of(instance);
   freeMark(readRecord(state)?.mark);
   const mark = newMark();
-  const members = { token, ...given({ mark }), program, logFile, output: output.file };
+  const members = { token, ...given({ mark }), program, logFile, output: output.identity };
+  let child: Child | undefined;
   try {
     state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
-    const request = { role: "service", ...started, directory, mark, output: output.descriptor } as const;
-    const child = await startChild(program, request, { signal, forResource }).catch((error: unknown) => {
+    const { descriptor, path } = output.file;
+    const request = { role: "service", ...started, directory, mark, output: descriptor ?? path } as const;
+    child = await startChild(program, request, { signal, forResource }).catch((error: unknown) => {
       // If the process may exist, the intent stays, and the next call searches for it.
       const mayRun = signal.aborted || (error instanceof Error && error.cause instanceof SpawnerLostError);
       if (!mayRun) state.remove(RECORD_KEY);
@@ -233,7 +234,7 @@ async function launch(
     return { child, identity };
   } finally {
     if (readRecord(state)?.mark !== mark) freeMark(mark);
-    closeSync(output.descriptor);
+    void closeOutput(output, child);
   }
 }
 
@@ -300,12 +301,13 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   const { states, outputFolder } = deps;
   const exits: Exits = new Map();
   const outputs = new OutputGuard();
+  const has = (instance: string): boolean => readRecord(states.of(instance)) !== undefined;
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
     if (known === undefined) return;
     const { logFile: path, output: file } = known;
     const pid = "identity" in known ? known.identity.pid : 0;
-    outputs.guard(instance, { path, file, pid, named: !path.startsWith(outputFolder) });
+    outputs.guard(instance, { path, file, pid, named: path !== managedOutput(outputFolder, instance) });
   };
   // A transport has daemons, too, but its thread has no time for files.
   if (isMainThread) for (const instance of states.instances()) guardOutput(instance);
@@ -359,7 +361,8 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
       stop: (options = {}) => stop(instance, options, lifetime.signal),
     }),
-    has: (instance) => readRecord(states.of(instance)) !== undefined,
+    has,
+    expireOutput: (isConfigured) => expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance)),
     async stopAll(signal) {
       await Promise.all(states.instances().map((instance) => stop(instance, {}, signal)));
     },

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { constants } from "node:os";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
 import { AgentError, type ProgramOptions, type Shell, type Spawn, type Subprocess } from "../../../sdk/mod.ts";
+import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
-import { visibleStats } from "../../os/programs/find-program.ts";
 import { lostError, startChild, terminateGroup } from "../../os/programs/run.ts";
 import { startAsUser } from "../../os/programs/user.ts";
 import type { CallScope } from "./call-scope.ts";
@@ -95,7 +95,7 @@ async function start(
 ): Promise<Subprocess> {
   await checkProgramOptions(parts, options);
   const { directory = "/" } = options;
-  const started = startAsUser(options.user, { program, args, directory }, (variables) =>
+  const started = startAsUser(options.user, { program, args }, (variables) =>
     environmentFor(parts.childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];
@@ -136,7 +136,7 @@ export function grantedPrograms(
     async shell(script, options = {}) {
       grants.check({ kind: "shell", script });
       // Node's pipes are sockets, and a bash that finds one as its input would read ~/.bashrc.
-      const [shell, ...flags] = visibleStats(BASH) === undefined ? (["/bin/sh"] as const) : ([BASH, "--norc"] as const);
+      const [shell, ...flags] = ownFacts(BASH) === undefined ? (["/bin/sh"] as const) : ([BASH, "--norc"] as const);
       return await start(parts, scope, shell, [...flags, "-c", "--", script], options);
     },
   };

@@ -2,17 +2,20 @@
 // restart.
 
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { embeddedPasswords } from "../../model/embedded-passwords.ts";
 import { isDistinctive, PACEMAKER_SECRET } from "../../model/secrets.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
+import { fileCall, isForeign, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 
 /** Also accepts a path without `file:`, a likely typo. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const MAX_SECRET_BYTES = 65_536;
+/** A secret on a share that hangs counts as missing after this. Far less than the usual timeout of a stop, which must still happen. */
+const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
 const PACEMAKER_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
 
@@ -26,13 +29,13 @@ export interface ResolvedParameters<Value> {
  * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or device, if `who` is not. Throws
  * AgentError `not-installed`: another node may have the secret.
  */
-export function resolveSecrets<Value>(
+export async function resolveSecrets<Value>(
   given: Readonly<Record<string, Value>>,
   who?: string,
   owner = who ?? "",
-): ResolvedParameters<Value> {
-  return resolveWith(given, (name, value) => {
-    const found = lookUp(value, name, owner, PACEMAKER_DIRECTORY);
+): Promise<ResolvedParameters<Value>> {
+  return await resolveWith(given, async (name, value) => {
+    const found = await lookUp(value, name, owner, PACEMAKER_DIRECTORY);
     if (found !== undefined && "problem" in found && who !== undefined)
       throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
     return found;
@@ -50,15 +53,15 @@ export class ResourceSecrets {
   }
 
   /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted. */
-  resolve(
+  async resolve(
     resource: string,
     given: Readonly<Record<string, string>>,
-  ): ResolvedParameters<string> & { readonly missing?: string } {
+  ): Promise<ResolvedParameters<string> & { readonly missing?: string }> {
     const problems: string[] = [];
     const former: string[] = [];
 
-    const resolved = resolveWith(given, (name, value) => {
-      const found = lookUp(value, name, resource, this.#pacemakerDirectory);
+    const resolved = await resolveWith(given, async (name, value) => {
+      const found = await lookUp(value, name, resource, this.#pacemakerDirectory);
       if (found === undefined) return undefined;
       if ("problem" in found) problems.push(formatMissing(name, found.problem));
 
@@ -94,14 +97,19 @@ export class ResourceSecrets {
 type Found = { readonly secret: string } | { readonly problem: string };
 
 /** `find` returns undefined for a value that is no reference. */
-function resolveWith<Value>(
+async function resolveWith<Value>(
   given: Readonly<Record<string, Value>>,
-  find: (name: string, value: string) => Found | undefined,
-): ResolvedParameters<Value> {
+  find: (name: string, value: string) => Promise<Found | undefined>,
+): Promise<ResolvedParameters<Value>> {
   const values: [string, Value | string][] = [];
   const secrets: string[] = [];
-  for (const [name, value] of Object.entries(given)) {
-    const found = typeof value === "string" ? find(name, value) : undefined;
+  // All at once, so that their timeouts do not add up.
+  const entries = Object.entries(given);
+  const all = await Promise.all(
+    entries.map(([name, value]) => (typeof value === "string" ? find(name, value) : undefined)),
+  );
+  for (const [index, [name, value]] of entries.entries()) {
+    const found = all[index];
     if (found === undefined) values.push([name, value]);
     else if ("secret" in found) {
       values.push([name, found.secret]);
@@ -117,20 +125,37 @@ function formatMissing(name: string, problem: string): string {
   return `the secret of parameter ${name} cannot be used here: ${problem}`;
 }
 
-function lookUp(value: string, name: string, owner: string, pacemakerDirectory: string): Found | undefined {
-  if (value === PACEMAKER_SECRET) return fromPacemaker(join(pacemakerDirectory, baseId(owner), name));
+async function lookUp(
+  value: string,
+  name: string,
+  owner: string,
+  pacemakerDirectory: string,
+): Promise<Found | undefined> {
+  if (value === PACEMAKER_SECRET) return await fromPath(join(pacemakerDirectory, baseId(owner), name), fromPacemaker);
 
   const [all, kind, where = ""] = REFERENCE.exec(value) ?? [];
   if (all === undefined) return undefined;
-  return kind === "env" ? fromEnvironment(where) : fromFile(where);
+  return kind === "env" ? fromEnvironment(where) : await fromPath(where, fromFile);
 }
 
-function fromPacemaker(path: string): Found {
-  const found = fromFile(path);
-  const signPath = `${path}.sign`;
-  if ("problem" in found || !existsSync(signPath)) return found;
+async function fromPath(path: string, read: (path: string) => Promise<Found>): Promise<Found> {
+  if (!isAbsolute(path)) return { problem: `${path} is not an absolute path. Begin it with "/".` };
+  try {
+    return await (isForeign(path)
+      ? withDeadline(FOREIGN_TIMEOUT_MS, (signal) => unlessAborted(read(path), signal))
+      : read(path));
+  } catch (error) {
+    if (systemCode(error) === "") return { problem: `the file system of ${path} does not respond. Check its server.` };
+    return { problem: `${path} cannot be read (${systemCode(error)}). Put it on every node, for the user of Systole.` };
+  }
+}
 
-  const sign = fromFile(signPath);
+async function fromPacemaker(path: string): Promise<Found> {
+  const found = await fromFile(path);
+  const signPath = `${path}.sign`;
+  if ("problem" in found || (await visibleFacts(signPath)) === undefined) return found;
+
+  const sign = await fromPath(signPath, fromFile);
   if ("problem" in sign) return sign;
 
   const isIntact = sign.secret.trim() === createHash("md5").update(found.secret).digest("hex");
@@ -138,18 +163,15 @@ function fromPacemaker(path: string): Found {
 }
 
 /** Strips one trailing line break. */
-function fromFile(path: string): Found {
-  if (!isAbsolute(path)) return { problem: `${path} is not an absolute path. Begin it with "/".` };
-  try {
-    const facts = statSync(path);
-    // Reading anything else could block forever.
-    if (!facts.isFile()) return { problem: `${path} is not a regular file.` };
-    if (facts.size > MAX_SECRET_BYTES) return { problem: `${path} is too long.` };
-    const secret = readFileSync(path, "utf8").replace(/\r?\n$/, "");
-    return secret === "" ? { problem: `${path} is empty.` } : { secret };
-  } catch (error) {
-    return { problem: `${path} cannot be read (${systemCode(error)}). Put it on every node, for the user of Systole.` };
-  }
+async function fromFile(path: string): Promise<Found> {
+  const facts = ownFacts(path) ?? (await fileCall("stat", path));
+  // Opening anything else could have side effects.
+  if (facts.type !== "file") return { problem: `${path} is not a regular file.` };
+  if (facts.size > MAX_SECRET_BYTES) return { problem: `${path} is too long.` };
+
+  const bytes = readOwnFile(path, MAX_SECRET_BYTES) ?? (await fileCall("readTail", path, MAX_SECRET_BYTES, 0));
+  const secret = bytes.toString().replace(/\r?\n$/, "");
+  return secret === "" ? { problem: `${path} is empty.` } : { secret };
 }
 
 function fromEnvironment(name: string): Found {

@@ -1,10 +1,10 @@
 // Runs Pacemaker alert agents. They get the alert and their instance attributes as environment variables, no arguments, and an unprivileged user.
 // Source: Pacemaker Administration, "Alert Agents".
 
-import { readFile } from "node:fs/promises";
 import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
+import { findAccount } from "../../os/programs/user.ts";
 import type { AlertSink } from "../../services/calls.ts";
 import { statusNumber } from "../../services/executor/history.ts";
 import { allowedProgram } from "./allowed-programs.ts";
@@ -20,7 +20,6 @@ export interface AlertPrograms {
 }
 
 const PACEMAKER_USER = "hacluster";
-const PASSWD = "/etc/passwd";
 
 /** Pacemaker sets each variable under its earlier name too. */
 const PREFIXES = ["CRM_alert_", "CRM_notify_"];
@@ -113,17 +112,14 @@ export async function runAlertProgram(
   const text = `Programs for alerts come from ${directories.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
   const program = await allowedProgram({ subject: id, path, settings: parameters }, { directories, text });
   if (alert === undefined) return;
-  const user = await unprivileged(nobody);
+  const user = unprivileged(nobody);
   const env = { HOME: "/", ...environment, ...parameters, ...alertVariables(alert, version) };
   await runCommand(program, [], { env }, { ...deps, ...given({ user }) });
 }
 
 /** Pacemaker's user, or nobody. Undefined if this node is not root. */
-async function unprivileged(nobody: number): Promise<{ uid: number; gid: number } | undefined> {
+function unprivileged(nobody: number): { uid: number; gid: number } | undefined {
   if (process.getuid?.() !== 0) return undefined;
-  const users = await readFile(PASSWD, "utf8").catch(() => "");
-  const line = users.split("\n").find((one) => one.startsWith(`${PACEMAKER_USER}:`));
-  const [, , uid, gid] = line?.split(":") ?? [];
-  const known = { uid: Number(uid), gid: Number(gid) };
-  return known.uid > 0 && known.gid > 0 ? known : { uid: nobody, gid: nobody };
+  const { uid = 0, gid = 0 } = findAccount(PACEMAKER_USER) ?? {};
+  return uid > 0 && gid > 0 ? { uid, gid } : { uid: nobody, gid: nobody };
 }

@@ -1,11 +1,11 @@
 // Decides whether the node may run an installed agent or alert program. It must be in a directory that the node's configuration allows, and nothing in the CIB
 // may choose the code that it runs.
 
-import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, sep } from "node:path";
 import { codeLoadingVariables } from "../../../sdk/grants/environment.ts";
 import { AgentError } from "../../../sdk/mod.ts";
 import { systemCode } from "../../os/errors.ts";
+import { fileCall } from "../../os/files/resource-files.ts";
 
 /** A program that the CIB names. */
 export interface WantedProgram {
@@ -39,8 +39,8 @@ export async function allowedProgram(
   const allowed = await Promise.all(directories.map(realPath));
   if (!allowed.some((directory) => directory !== undefined && real.startsWith(directory + sep)))
     throw refuse(`is not in an allowed directory. ${text}`);
-  const file = await stat(real);
-  if (!file.isFile() || (file.mode & ANYBODY_MAY_EXECUTE) === 0)
+  const file = await fileCall("stat", real);
+  if (file.type !== "file" || (file.mode & ANYBODY_MAY_EXECUTE) === 0)
     throw refuse("is not an executable file. Make it executable (chmod 755).");
   if ((file.mode & ANYBODY_MAY_WRITE) !== 0)
     throw refuse("is world-writable, so it is not run. Remove that permission (chmod o-w).");
@@ -55,7 +55,7 @@ export async function allowedProgram(
 
 async function realPath(path: string): Promise<string | undefined> {
   try {
-    return await realpath(path);
+    return await fileCall("realpath", path);
   } catch (error) {
     if (["ENOENT", "ENOTDIR", "EACCES", "ELOOP"].includes(systemCode(error))) return undefined;
     throw error;

@@ -44,7 +44,7 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
         { signal, childEnvironment: options.environment, isAgent: true },
       );
     try {
-      const call = { ...written, parameters: resolveSecrets(written.parameters, written.resource.id).given };
+      const call = { ...written, parameters: (await resolveSecrets(written.parameters, written.resource.id)).given };
       const command = await kind.command(call, run, () => {});
       if ("code" in command) return { ...command, ...silent };
       const args = options.action === undefined ? command.args : [options.action];

@@ -52,7 +52,7 @@ export class FenceAgents {
     const { device: configured, verb, target } = call;
     // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
-    const { given, secrets } = resolveSecrets(configured.parameters, configured.id);
+    const { given, secrets } = await resolveSecrets(configured.parameters, configured.id);
     const device = { ...configured, parameters: given };
     const agent = await this.#usable(device, deps);
     const fencesStorage = cutsOff(agent);

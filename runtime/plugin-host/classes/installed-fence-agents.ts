@@ -1,6 +1,5 @@
 // Finds installed fence agents such as /usr/sbin/fence_ipmilan, reads their metadata, and refuses those that cannot confirm a fence.
 
-import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
@@ -8,6 +7,7 @@ import { agentRefusal, SBD_REFUSAL } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
@@ -45,7 +45,7 @@ export class InstalledFenceAgents {
   async load(subject: string, type: string, environment: RunContext["childEnvironment"]): Promise<FenceAgent> {
     if (!mayBeFenceAgent(type))
       throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
-    const path = this.#directories.map((directory) => join(directory, type)).find((one) => existsSync(one));
+    const path = await firstFile(this.#directories.map((directory) => join(directory, type)));
     const text = `Fence agents come from ${this.#directories.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
     if (path === undefined) {
       const begin = subject === type ? "The" : `${subject}: the`;
@@ -53,7 +53,7 @@ export class InstalledFenceAgents {
       throw new AgentError("not-installed", reason);
     }
     await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
-    const key = `${path} ${statSync(path).mtimeMs}`;
+    const key = `${path} ${(await visibleFacts(path))?.mtimeMs}`;
     let metadata = this.#metadata.get(key);
     if (metadata === undefined) {
       metadata = readMetadata(type, path, { ...this.#environment, ...environment });

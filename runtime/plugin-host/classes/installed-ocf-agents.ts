@@ -1,11 +1,11 @@
 // Finds installed OCF agents such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2, and caches their metadata until their file changes.
 
-import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";
+import { fileCall, firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
@@ -47,35 +47,31 @@ export class OcfAgents {
   /** Rejects with AgentError if the agent may not run. `subject` begins the message. */
   async find(subject: string, { provider, type }: OcfName): Promise<FoundAgent> {
     const text = `OCF agents come from ${this.#directories.join(", ") || "nowhere"} ("agentFolders" in this node's configuration).`;
-    const directory = NAME.test(provider) && NAME.test(type) ? this.#directoryOf({ provider, type }) : undefined;
-    if (directory === undefined) {
+    const directories = NAME.test(provider) ? this.#directories.map((one) => join(one, provider)) : [];
+    const path = NAME.test(type) ? await firstFile(directories.map((one) => join(one, type))) : undefined;
+    if (path === undefined) {
       const name = `ocf:${provider}:${type}`;
-      const types = NAME.test(provider) ? this.#directories.flatMap((one) => entries(join(one, provider))).sort() : [];
+      const types = (await Promise.all(directories.map(entries))).flat().sort();
       const hint = didYouMean(type, types) || " Install the package that has it.";
       const begin = subject === name ? `The agent ${name}` : `${subject}: the agent ${name}`;
       const reason = `${begin} is not installed on this node.${hint} ${text}`;
       throw new AgentError("not-installed", reason);
     }
-    const path = join(directory, provider, type);
     await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
     // Links are not resolved: an agent can have several names.
-    const root = dirname(directory);
-    return { path, root: existsSync(join(root, "lib")) ? root : USUAL_ROOT };
-  }
-
-  #directoryOf({ provider, type }: OcfName): string | undefined {
-    return this.#directories.find((directory) => isFile(join(directory, provider, type)));
+    const root = join(path, "../../..");
+    return { path, root: (await visibleFacts(join(root, "lib"))) === undefined ? USUAL_ROOT : root };
   }
 
   /** Undefined if the metadata is unreadable. Never rejects. */
-  metadata({ path, root }: FoundAgent): Promise<AgentMetadata | undefined> {
-    const key = `${path} ${statSync(path, { throwIfNoEntry: false })?.mtimeMs}`;
+  async metadata({ path, root }: FoundAgent): Promise<AgentMetadata | undefined> {
+    const key = `${path} ${(await visibleFacts(path).catch(() => undefined))?.mtimeMs}`;
     let metadata = this.#cache.get(key);
     if (metadata === undefined) {
       metadata = this.#readMetadata(path, root);
       this.#cache.set(key, metadata);
     }
-    return metadata;
+    return await metadata;
   }
 
   async #readMetadata(path: string, root: string): Promise<AgentMetadata | undefined> {
@@ -120,19 +116,7 @@ export async function ocfMetadataText(agent: FoundAgent, environment: RunContext
   return stdout;
 }
 
-/** False also where a part of the path is a file, or may not be searched. */
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
-}
-
-function entries(directory: string): string[] {
-  try {
-    return readdirSync(directory).filter((name) => NAME.test(name));
-  } catch {
-    return [];
-  }
+async function entries(directory: string): Promise<string[]> {
+  const all = await fileCall("list", directory, Number.POSITIVE_INFINITY).catch(() => []);
+  return all.map(({ name }) => name).filter((name) => NAME.test(name));
 }

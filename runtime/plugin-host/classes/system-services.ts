@@ -1,9 +1,9 @@
 // The agent classes `lsb` (init scripts) and `service`, which means `systemd` where that runs and `lsb` elsewhere, as in Pacemaker.
 // Source: Linux Standard Base, "Init Script Actions".
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
+import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 import { lastLine, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
@@ -27,7 +27,7 @@ export function systemServices(
   environment: Readonly<Record<string, string>> = {},
 ): Record<"lsb" | "systemd" | "service", AgentClass> {
   const [lsb, systemd] = [initScripts(paths, environment), systemdUnits(paths)];
-  const present = () => (existsSync(paths.runtimeDirectory) ? systemd : lsb);
+  const present = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
     interpret: (result, call) => present().interpret(result, call),
@@ -43,7 +43,8 @@ function initScripts(
     async command(call): Promise<ScriptCommand> {
       const action = verbFor(call, { monitor: "status", start: "start", stop: "stop", reload: "reload" });
       const path = join(directory, call.resource.type);
-      if (!existsSync(path)) throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
+      if ((await visibleFacts(path)) === undefined)
+        throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
       return { path, args: [action], environment };
     },
     interpret(result, { verb }) {

@@ -123,7 +123,7 @@ export class Candidates {
     { shadowMs, purpose }: Pick<ProofRequest, "shadowMs" | "purpose"> = { shadowMs: 0 },
   ): Promise<PluginProof> {
     const { probes, nodeName } = this.#options;
-    const refusal = probes.refusal(before?.manifest, candidate.manifest);
+    const refusal = await probes.refusal(before?.manifest, candidate.manifest);
     if (refusal !== undefined) return refusal;
     if (purpose === "rollback")
       return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };

@@ -63,9 +63,13 @@ export function nodeNames(cib: Element): string[] {
 }
 
 /** A message that begins with `who` if this version refuses the parameters. It quotes no value. */
-export function parameterMismatch(manifest: Manifest, { id, parameters }: Use, who: string): string | undefined {
+export async function parameterMismatch(
+  manifest: Manifest,
+  { id, parameters }: Use,
+  who: string,
+): Promise<string | undefined> {
   try {
-    validateParameters(manifest.parameters, resolveSecrets(parameters, undefined, id).given, who);
+    validateParameters(manifest.parameters, (await resolveSecrets(parameters, undefined, id)).given, who);
     return undefined;
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;

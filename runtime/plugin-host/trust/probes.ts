@@ -85,18 +85,21 @@ export class Probes {
   }
 
   /** Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are ignored. */
-  refusal(present: Manifest | undefined, candidate: Manifest): PluginProof | undefined {
+  async refusal(present: Manifest | undefined, candidate: Manifest): Promise<PluginProof | undefined> {
     const { arbiter, deps } = this.#options;
     const uses = configuredUses(this.#cib, candidate);
     if (candidate.kind === "arbiter" && arbiter?.plugin === candidate.name)
       uses.push({ id: "The arbiter", parameters: arbiter.parameters });
-    const configured = uses
-      .filter((use) => present !== undefined && parameterMismatch(present, use, "") === undefined)
-      .flatMap((use) => parameterMismatch(candidate, use, `${use.id} as configured`) ?? []);
-    const started = (candidate.kind === "resource-agent" ? this.#started(candidate.name, uses) : []).flatMap(
-      (use) => parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`) ?? [],
+    const configured = uses.map(async (use) => {
+      const fitsNow = present !== undefined && (await parameterMismatch(present, use, "")) === undefined;
+      return fitsNow ? await parameterMismatch(candidate, use, `${use.id} as configured`) : undefined;
+    });
+    const started = (candidate.kind === "resource-agent" ? this.#started(candidate.name, uses) : []).map((use) =>
+      parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`),
     );
-    const mismatches = [...new Set([...configured, ...started])];
+    const mismatches = [...new Set(await Promise.all([...configured, ...started]))].filter(
+      (text) => text !== undefined,
+    );
     return mismatches.length === 0 ? undefined : mismatchProof(mismatches);
   }
 

@@ -97,7 +97,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   const { adapter, values, action, name } = task;
   const timings = timingsOf(values, manifest);
   const { parameters, targets = [] } = await adapter.toRequest(values, { useNetwork: action !== "validate-all" });
-  const instance = createInstance(manifest, name, parameters, instanceDeps(name, values.flag("verbose")));
+  const instance = await createInstance(manifest, name, parameters, instanceDeps(name, values.flag("verbose")));
   const call = async <Result>(
     signal: AbortSignal,
     perform: (context: InProcessContext) => Promise<Result> | Result,
@@ -228,7 +228,13 @@ function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
   return {
     nodeName,
     states: { of: () => state, instances: () => [] },
-    daemons: { of: noDaemon, has: () => false, stopAll: async () => undefined, close: () => undefined },
+    daemons: {
+      of: noDaemon,
+      has: () => false,
+      expireOutput: async () => undefined,
+      stopAll: async () => undefined,
+      close: () => undefined,
+    },
     limits: openLimits(() => undefined),
     childEnvironment: {},
     log: ({ text }) => void (isVerbose && process.stderr.write(`${text}\n`)),

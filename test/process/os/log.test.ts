@@ -78,3 +78,7 @@ test("the last line is in the file although the process dies at once", (t) => {
 
   assert.deepEqual(codesIn(readFileSync(file, "utf8")), ["bug"]);
 });
+
+test("the last line goes to stderr if the file cannot take it", () => {
+  assert.deepEqual(codesIn(stderrOf("/dev/full", 'log.writeLast("error", "down", { code: "bug" });')), ["bug"]);
+});

@@ -32,6 +32,7 @@ function handOver(pipe: Readable | null): void {
 
 async function spawnForNode(request: ChildRequest): Promise<Child> {
   if (request.role === "program") return await spawnChild(request, handOver);
+  if (typeof request.output === "string") return await spawnChild(request);
   // The very file that the node has opened and checked, whatever its name refers to by now.
   const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK;
   const output = openSync(`/proc/${nodePid}/fd/${request.output}`, flags);

@@ -1,12 +1,12 @@
 // Directory and metadata operations of `ctx.fs`. Paths are checked in paths.ts.
 
-import { constants, type Dirent, type Stats } from "node:fs";
-import { chmod, lstat, mkdir, opendir, realpath, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, DIRECTORY_MODE } from "../../../../sdk/grants/modes.ts";
 import type { DirectoryEntry, FileStatus, FileType } from "../../../../sdk/mod.ts";
+import { pacer } from "../../../os/concurrency.ts";
 import { systemCode } from "../../../os/errors.ts";
+import { fileCall } from "../../../os/files/resource-files.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import {
@@ -22,16 +22,8 @@ import {
 
 /** Each entry is matched on the node's main thread. */
 const MAXIMUM_ENTRIES = 10_000;
-const ENTRIES_AT_A_TIME = 128;
-
-function typeOf(file: Dirent | Stats): FileType {
-  if (file.isFile()) return "file";
-  if (file.isDirectory()) return "directory";
-  if (file.isSymbolicLink()) return "symlink";
-  if (file.isSocket()) return "socket";
-  if (file.isFIFO()) return "fifo";
-  return file.isBlockDevice() ? "block-device" : "character-device";
-}
+/** Including those that the grants hide. */
+const MAXIMUM_READ_ENTRIES = 100_000;
 
 /** Undefined for a missing file; any other failure is an AgentError or a denial. */
 async function unlessMissing<Result>(action: string, path: string, work: Promise<Result>): Promise<Result | undefined> {
@@ -50,11 +42,13 @@ function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
 
 export async function listDirectory(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
   const list = async (directory: string, granted: string): Promise<DirectoryEntry[]> => {
+    const all = await fileCall("list", directory, MAXIMUM_READ_ENTRIES);
     const entries: DirectoryEntry[] = [];
-    for await (const entry of await opendir(directory, { bufferSize: ENTRIES_AT_A_TIME })) {
-      const type = typeOf(entry);
-      if (isVisible(grants, join(granted, entry.name), type)) entries.push({ name: entry.name, type });
-      if (entries.length > MAXIMUM_ENTRIES)
+    const pace = pacer();
+    for (const entry of all) {
+      await pace();
+      if (isVisible(grants, join(granted, entry.name), entry.type)) entries.push(entry);
+      if (entries.length > MAXIMUM_ENTRIES || all.length === MAXIMUM_READ_ENTRIES)
         throw new AgentError("generic", `${path} has more than ${MAXIMUM_ENTRIES} entries.`, { systemCode: "EFBIG" });
     }
     return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -77,13 +71,13 @@ export async function statPath(
   followLinks: boolean,
 ): Promise<FileStatus | undefined> {
   const inspect = async ({ file, granted }: HeldPath): Promise<FileStatus | undefined> => {
-    const status = await lstat(file);
+    const status = await fileCall("lstat", file);
     // The target of a link that the grant does not name needs its own grant.
-    if (followLinks && status.isSymbolicLink()) return await statPath(grants, await realpath(file), false);
-    const type = typeOf(status);
+    if (followLinks && status.type === "symlink")
+      return await statPath(grants, await fileCall("realpath", file), false);
+    const { type, size: sizeBytes, mode, uid, gid, mtimeMs: modifiedAtMs } = status;
     if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
-    const { size: sizeBytes, uid, gid, mtimeMs: modifiedAtMs } = status;
-    return { type, sizeBytes, mode: status.mode & ~constants.S_IFMT, uid, gid, modifiedAtMs };
+    return { type, sizeBytes, mode, uid, gid, modifiedAtMs };
   };
   return await withHeldPath(
     await holdPath(grants, { kind: "read", path, scope: "visible" }, followLinks),
@@ -95,7 +89,7 @@ export async function statPath(
 /** The directories above a path that do not exist, from the top. */
 async function missingParents(path: string): Promise<string[]> {
   const parent = dirname(path);
-  const isMissing = await stat(parent).then(
+  const isMissing = await fileCall("stat", parent).then(
     () => false,
     (error: unknown) => systemCode(error) === "ENOENT",
   );
@@ -113,14 +107,16 @@ export async function makeDirectory(
   for (const parent of parents) grants.check({ kind: "write", path: parent });
   const make = async (held: HeldPath): Promise<void> => {
     try {
-      await mkdir(held.file, DIRECTORY_MODE);
+      await fileCall("mkdir", held.file, DIRECTORY_MODE);
     } catch (error) {
-      if (recursive && systemCode(error) === "EEXIST" && (await lstat(held.file)).isDirectory()) return;
+      if (recursive && systemCode(error) === "EEXIST" && (await fileCall("lstat", held.file)).type === "directory")
+        return;
       throw error;
     }
     // The mode does not depend on the umask. The setgid bit that a directory inherits stays.
     await withPinnedFile(held, async (name, status) => {
-      if (status.isDirectory() && status.uid === process.geteuid?.()) await chmod(name, (status.mode & 0o2000) | mode);
+      if (status.type === "directory" && status.uid === process.geteuid?.())
+        await fileCall("chmod", name, (status.mode & 0o2000) | mode);
     });
   };
   for (const one of [...parents, path]) {
@@ -135,7 +131,7 @@ export async function makeDirectory(
 export async function removeDirectory(grants: PathGrants, path: string): Promise<void> {
   await withHeldPath(
     await holdPath(grants, { kind: "write", path }),
-    ({ file }) => unlessMissing("remove", path, rmdir(file)),
+    ({ file }) => unlessMissing("remove", path, fileCall("rmdir", file)),
     () => undefined,
   );
 }

@@ -1,12 +1,12 @@
 // Write modes for a file in a held directory: create, replace, overwrite and append.
 
 import { randomUUID } from "node:crypto";
-import { constants, type Stats } from "node:fs";
-import { lstat, open, rename, rm, stat } from "node:fs/promises";
+import { constants } from "node:fs";
 import { join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
-import { FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { systemCode } from "../../../os/errors.ts";
+import type { Creation, FileFacts } from "../../../os/files/calls.ts";
+import { fileCall } from "../../../os/files/resource-files.ts";
 import { isTrusted } from "./links.ts";
 import { checkChangeable, checkRegular, fileError, type HeldPath, ifMissing, withPinnedFile } from "./paths.ts";
 
@@ -29,45 +29,20 @@ const PERMISSION_BITS = 0o777;
 /** Sticky and writable by all, as /tmp. */
 const SHARED_DIRECTORY_BITS = 0o1002;
 
-interface Creation {
-  readonly append?: boolean;
-  readonly owner?: Pick<Stats, "uid" | "gid">;
-}
-
-/** Rejects with EEXIST if there is such a file. The mode does not depend on the umask. */
-export async function createFile(
-  name: string,
-  bytes: Uint8Array,
-  mode: number,
-  { append, owner }: Creation = {},
-): Promise<void> {
-  const file = await open(name, append ? "ax" : "wx", FILE_MODE);
-  try {
-    await file.writeFile(bytes);
-    if (owner !== undefined) await file.chown(owner.uid, owner.gid);
-    if (mode !== FILE_MODE) await file.chmod(mode);
-  } catch (error) {
-    await rm(name, { force: true });
-    throw error;
-  } finally {
-    await file.close();
-  }
-}
-
 /** A device, FIFO or socket is never replaced. Returns the status of the existing file. */
-export async function checkReplaceable({ file }: HeldPath, path: string): Promise<Stats | undefined> {
-  const status = await lstat(file).catch(ifMissing);
-  if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
+export async function checkReplaceable({ file }: HeldPath, path: string): Promise<FileFacts | undefined> {
+  const status = await fileCall("lstat", file).catch(ifMissing);
+  if (status !== undefined && status.type !== "symlink") checkRegular(status, path);
   return status;
 }
 
 async function replaceAtomically(held: HeldPath, bytes: Uint8Array, mode: number, creation?: Creation): Promise<void> {
   const fresh = join(held.directory, `.${held.name.slice(0, NAME_PREFIX_CHARACTERS)}.${randomUUID()}`);
-  await createFile(fresh, bytes, mode, creation);
+  await fileCall("create", fresh, bytes, mode, creation);
   try {
-    await rename(fresh, held.file);
+    await fileCall("rename", fresh, held.file);
   } catch (error) {
-    await rm(fresh, { force: true });
+    await fileCall("unlink", fresh).catch(ifMissing);
     throw error;
   }
 }
@@ -76,8 +51,7 @@ async function writeInPlace(held: HeldPath, path: string, bytes: Uint8Array, fla
   await withPinnedFile(held, async (name, status) => {
     checkRegular(status, path);
     checkChangeable(status, path);
-    const file = await open(name, constants.O_WRONLY | flags);
-    await file.writeFile(bytes).finally(() => file.close());
+    await fileCall("write", name, bytes, flags);
   });
 }
 
@@ -101,11 +75,11 @@ export async function replaceFile(held: HeldPath, path: string, bytes: Uint8Arra
 /** Like Linux's fs.protected_regular: any user can plant a file in /tmp to read what is written to it. */
 async function checkOwnerInSharedDirectory(
   { directory: folder }: HeldPath,
-  { uid }: Stats,
+  { uid }: FileFacts,
   path: string,
 ): Promise<void> {
   if (isTrusted(uid)) return;
-  const directory = await stat(folder);
+  const directory = await fileCall("stat", folder);
   if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;
   throw new AgentError(
     "privileges",
@@ -116,7 +90,7 @@ async function checkOwnerInSharedDirectory(
 
 /** An existing file keeps its owner, group and permission bits. It is replaced atomically where that is possible. */
 export async function overwriteFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
-  const before = await lstat(held.file).catch(ifMissing);
+  const before = await fileCall("lstat", held.file).catch(ifMissing);
   if (before === undefined) return await replaceAtomically(held, bytes, mode);
   checkRegular(before, path);
   await checkOwnerInSharedDirectory(held, before, path);
@@ -130,7 +104,7 @@ export async function overwriteFile(held: HeldPath, path: string, bytes: Uint8Ar
 
 export async function appendFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   try {
-    await createFile(held.file, bytes, mode, { append: true });
+    await fileCall("create", held.file, bytes, mode, { append: true });
   } catch (error) {
     if (systemCode(error) !== "EEXIST") throw error;
     await writeInPlace(held, path, bytes, constants.O_APPEND);

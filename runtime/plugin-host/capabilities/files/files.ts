@@ -1,17 +1,15 @@
 // `ctx.fs`: reads and writes files for plugins. Paths are checked in paths.ts.
 
-import { constants, readFileSync } from "node:fs";
-import { chmod, type FileHandle, lstat, open, rename, unlink } from "node:fs/promises";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { normalizePath } from "../../../../sdk/grants/normalize.ts";
 import type { FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
-import { concurrencyLimit } from "../../../os/concurrency.ts";
 import { systemCode } from "../../../os/errors.ts";
+import { fileCall, readOwnFile } from "../../../os/files/resource-files.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
-import { appendFile, checkReplaceable, createFile, overwriteFile, replaceFile } from "./file-writes.ts";
+import { appendFile, checkReplaceable, overwriteFile, replaceFile } from "./file-writes.ts";
 import { followTrustedLinks } from "./links.ts";
 import {
   checkChangeable,
@@ -26,28 +24,6 @@ import {
 } from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
-/** Most files are smaller, and allocating the maximum takes longer than the read. */
-const FIRST_BYTES = 64 * 1024;
-
-/** Throws if the file is too large or not a regular file. */
-async function readWhole(file: FileHandle, path: string): Promise<Buffer> {
-  checkRegular(await file.stat(), path);
-  let buffer: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
-  let size = 0;
-  for (let more = 1; more > 0; size += more) {
-    if (size === buffer.length) buffer = growBuffer(buffer, path);
-    more = (await file.read(buffer, size, buffer.length - size, null)).bytesRead;
-  }
-  return buffer.subarray(0, size);
-}
-
-function growBuffer(full: Buffer, path: string): Buffer {
-  if (full.length > FILE_LIMIT_BYTES)
-    throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
-  const buffer = Buffer.allocUnsafe(Math.min(full.length * 4, FILE_LIMIT_BYTES + 1));
-  full.copy(buffer);
-  return buffer;
-}
 
 /**
  * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would cost four times the CPU time.
@@ -60,29 +36,17 @@ function readInMemoryFile(grants: PathGrants, path: string): Buffer | undefined 
   const plain = normalizePath(path);
   if (!IN_MEMORY_FILES.test(plain) || grants.literalPrefix({ kind: "read", path: plain }) !== plain) return undefined;
   grants.check({ kind: "read", path: plain });
-  try {
-    const text = readFileSync(plain);
-    return text.length > FILE_LIMIT_BYTES ? undefined : text;
-  } catch {
-    return undefined; // The asynchronous path reports the error.
-  }
+  // If it cannot be read, the asynchronous path reports the error.
+  const text = readOwnFile(plain, FILE_LIMIT_BYTES + 1);
+  return text !== undefined && text.length <= FILE_LIMIT_BYTES ? text : undefined;
 }
 
-/** Follows no link and never blocks on a FIFO, which would occupy a pool thread. */
-const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-/** Bounds the file contents in memory. */
-const MAXIMUM_READS = 4;
-
-const readTurn = concurrencyLimit(MAXIMUM_READS);
-
-async function readHeld({ file: name }: HeldPath, path: string): Promise<Buffer | undefined> {
+async function readHeld({ file }: HeldPath, path: string): Promise<Buffer | undefined> {
   try {
-    const file = await open(name, READ_FLAGS);
-    try {
-      return await readWhole(file, path);
-    } finally {
-      await file.close();
-    }
+    const { facts, bytes } = await fileCall("readHead", file, FILE_LIMIT_BYTES + 1);
+    checkRegular(facts, path);
+    if (bytes.length <= FILE_LIMIT_BYTES) return bytes;
+    throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
     throw fileError("read", path, error);
@@ -96,17 +60,12 @@ async function readFile(grants: PathGrants, path: string): Promise<Buffer | unde
       (held) => readHeld(held, path),
       () => undefined,
     );
-  return (
-    readInMemoryFile(grants, path) ??
-    readTurn(async () => {
-      try {
-        return await read(false);
-      } catch (error) {
-        if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
-        return await read(true);
-      }
-    })
-  );
+  try {
+    return readInMemoryFile(grants, path) ?? (await read(false));
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
+    return await read(true);
+  }
 }
 
 /** Runs a modification under `permissions.write`. */
@@ -141,7 +100,7 @@ async function writeThroughLink(
   write: (held: HeldPath) => Promise<void>,
 ): Promise<void> {
   const isLink = async ({ file }: HeldPath): Promise<boolean> =>
-    (await lstat(file).catch(ifMissing))?.isSymbolicLink() === true;
+    (await fileCall("lstat", file).catch(ifMissing))?.type === "symlink";
   const writeTarget = async (target: HeldPath): Promise<void> => {
     if (!(await isLink(target))) return await write(target);
     throw new AgentError(
@@ -165,7 +124,7 @@ async function writeFile(
   const mode = checkMode(options.mode ?? FILE_MODE, path);
   const write = async (held: HeldPath): Promise<void> => {
     if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
-    if (options.exclusive === true) await createFile(held.file, bytes, mode);
+    if (options.exclusive === true) await fileCall("create", held.file, bytes, mode);
     else if (options.append === true) await appendFile(held, path, bytes, mode);
     else if (options.preserve === true) await overwriteFile(held, path, bytes, mode);
     else await replaceFile(held, path, bytes, mode);
@@ -182,7 +141,7 @@ export function tooLarge(path: string): AgentError {
 
 async function removeFile(grants: PathGrants, path: string): Promise<void> {
   const remove = ({ file }: HeldPath): Promise<void> =>
-    unlink(file)
+    fileCall("unlink", file)
       .catch(ifMissing)
       .catch((error: unknown) => Promise.reject(fileError("remove", path, error)));
   await withHeldPath(await holdPath(grants, { kind: "write", path }), remove, () => undefined);
@@ -195,11 +154,11 @@ async function renameFile(grants: PathGrants, from: string, to: string): Promise
       // Write access must not become read access under another name.
       const isReadable = (path: string): boolean => grants.allows({ kind: "read", path });
       if ([target.granted, target.real].some(isReadable)) grants.check({ kind: "read", path: source.granted });
-      const status = await lstat(source.file);
+      const status = await fileCall("lstat", source.file);
       checkRegular(status, from);
       checkChangeable(status, from);
       await checkReplaceable(target, to);
-      await rename(source.file, target.file);
+      await fileCall("rename", source.file, target.file);
     }),
   );
 }
@@ -209,10 +168,10 @@ async function changeMode(grants: PathGrants, path: string, mode: number): Promi
   await withWritablePath(grants, "change the mode of", path, true, (held) =>
     withPinnedFile(held, async (name, status) => {
       // The mode of a directory decides who can replace what is in it.
-      if (status.isDirectory()) grants.check({ kind: "write", path: held.granted, scope: "tree" });
+      if (status.type === "directory") grants.check({ kind: "write", path: held.granted, scope: "tree" });
       else checkRegular(status, path);
       checkChangeable(status, path);
-      await chmod(name, mode);
+      await fileCall("chmod", name, mode);
     }),
   );
 }

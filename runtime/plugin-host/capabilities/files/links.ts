@@ -1,7 +1,7 @@
 // Resolves the symbolic links that root or the node's user owns, such as /var/run.
 
-import { lstat, readlink } from "node:fs/promises";
 import { join } from "node:path";
+import { fileCall } from "../../../os/files/resource-files.ts";
 
 /** As many as Linux follows. */
 const MAX_LINKS = 40;
@@ -16,13 +16,13 @@ export async function followTrustedLinks(path: string): Promise<string> {
   let reached = "/";
   for (let links = 0; parts.length > 0; ) {
     const next = join(reached, parts.shift() ?? "");
-    const facts = await lstat(next).catch(() => undefined);
-    if (facts?.isSymbolicLink() !== true || !isTrusted(facts.uid) || links >= MAX_LINKS) {
+    const facts = await fileCall("lstat", next).catch(() => undefined);
+    if (facts?.type !== "symlink" || !isTrusted(facts.uid) || links >= MAX_LINKS) {
       reached = next;
       continue;
     }
     links += 1;
-    const target = await readlink(next);
+    const target = await fileCall("readlink", next);
     if (target.startsWith("/")) reached = "/";
     parts.unshift(...target.split("/"));
   }

@@ -1,13 +1,14 @@
 // Checks plugin paths against the grants: as written, and again after resolving symbolic links, so that a link in a granted directory opens nothing else, even
 // in a race. Links in the literal part of a grant are followed: /var/run/x means /run/x.
 
-import { constants, type Stats } from "node:fs";
-import { type FileHandle, lstat, open, readlink, realpath } from "node:fs/promises";
+import { constants } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { normalizePath } from "../../../../sdk/grants/normalize.ts";
 import { absolutePath, type PathRequest } from "../../../../sdk/grants/requests.ts";
 import { systemCode } from "../../../os/errors.ts";
+import type { FileFacts } from "../../../os/files/calls.ts";
+import { fileCall, type OpenFile, openFile } from "../../../os/files/resource-files.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { followTrustedLinks } from "./links.ts";
@@ -42,20 +43,20 @@ export function ifMissing(error: unknown): undefined {
 /** setuid, setgid and sticky. */
 const SPECIAL_BITS = 0o7000;
 
-export function checkRegular(status: Stats, path: string): void {
-  if (status.isFile()) return;
+export function checkRegular(status: FileFacts, path: string): void {
+  if (status.type === "file") return;
   throw new AgentError("generic", `${path} is not a regular file.`, {
-    systemCode: status.isDirectory() ? "EISDIR" : "EINVAL",
+    systemCode: status.type === "directory" ? "EISDIR" : "EINVAL",
   });
 }
 
 /** Root keeps a file's setuid bit when it appends, and a hard link is also a file outside of the grant. */
-export function checkChangeable(status: Stats, path: string): void {
+export function checkChangeable(status: FileFacts, path: string): void {
   const refuse = (why: string): never => {
     throw new AgentError("privileges", `${path} was not changed, because it has ${why}.`, { systemCode: "EPERM" });
   };
   if ((status.mode & SPECIAL_BITS) !== 0) refuse("the setuid, setgid or sticky bit");
-  if (status.isFile() && status.nlink > 1) refuse("more than one hard link");
+  if (status.type === "file" && status.nlink > 1) refuse("more than one hard link");
 }
 
 /** Opens a directory for path lookups, without read permission. */
@@ -99,16 +100,16 @@ export async function holdPath(grants: PathGrants, request: PathRequest, whole =
   const checked = checkedRequest(grants, request);
   const plain = whole ? await intendedPath(grants, checked, true) : checked.path;
   const name = basename(plain);
-  let directory: FileHandle;
+  let directory: OpenFile;
   try {
-    directory = await open(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
+    directory = await openFile(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
     throw fileError(action, path, error);
   }
   try {
-    const below = `/proc/self/fd/${directory.fd}`;
-    const real = IS_LINUX ? await readlink(below) : await realpath(dirname(plain));
+    const below = directory.path;
+    const real = IS_LINUX ? await fileCall("readlink", below) : await fileCall("realpath", dirname(plain));
     const there = join(real, name);
     const isElsewhere = there !== plain && there !== (await intendedPath(grants, checked, whole));
     if (isElsewhere) grants.check({ ...request, path: there });
@@ -160,8 +161,8 @@ export async function checkPath(grants: PathGrants, kind: "read" | "write", path
 
 /** The file need not exist yet, but a dangling link is an error. */
 async function targetOf({ file, directory, name }: HeldPath): Promise<string> {
-  const there = await lstat(file).catch(ifMissing);
-  return there === undefined ? join(await realpath(directory), name) : await realpath(file);
+  const there = await fileCall("lstat", file).catch(ifMissing);
+  return there === undefined ? join(await fileCall("realpath", directory), name) : await fileCall("realpath", file);
 }
 
 /**
@@ -170,13 +171,13 @@ async function targetOf({ file, directory, name }: HeldPath): Promise<string> {
  */
 export async function withPinnedFile<Result>(
   { file }: HeldPath,
-  perform: (name: string, status: Stats) => Promise<Result>,
+  perform: (name: string, status: FileFacts) => Promise<Result>,
 ): Promise<Result> {
-  const handle = IS_LINUX ? await open(file, O_PATH | constants.O_NOFOLLOW) : undefined;
+  const handle = IS_LINUX ? await openFile(file, O_PATH | constants.O_NOFOLLOW) : undefined;
   try {
-    const status = await (handle?.stat() ?? lstat(file));
-    if (status.isSymbolicLink()) throw Object.assign(new Error("a symbolic link"), { code: "ELOOP" });
-    return await perform(handle === undefined ? file : `/proc/self/fd/${handle.fd}`, status);
+    const status = await (handle === undefined ? fileCall("lstat", file) : fileCall("stat", handle.path));
+    if (status.type === "symlink") throw Object.assign(new Error("a symbolic link"), { code: "ELOOP" });
+    return await perform(handle?.path ?? file, status);
   } finally {
     await handle?.close();
   }

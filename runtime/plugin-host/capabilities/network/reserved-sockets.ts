@@ -1,8 +1,8 @@
 // Unix sockets that no grant opens. The host would connect as the node's user, so a plugin could control the whole cluster through them.
 
-import type { Stats } from "node:fs";
-import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
+import type { FileFacts } from "../../../os/files/calls.ts";
+import { visibleFacts } from "../../../os/files/resource-files.ts";
 import { DEFAULT_SOCKET } from "../../../os/paths.ts";
 
 const reserved = new Set([DEFAULT_SOCKET]);
@@ -12,7 +12,7 @@ export function reserveSocket(path: string): void {
 }
 
 /** By device and inode, so that no other name of the socket helps. */
-export async function isReservedSocket({ dev, ino }: Stats): Promise<boolean> {
-  const sockets = await Promise.all([...reserved].map((path) => stat(path).catch(() => undefined)));
-  return sockets.some((socket) => socket?.dev === dev && socket.ino === ino);
+export async function isReservedSocket({ identity }: FileFacts): Promise<boolean> {
+  const sockets = await Promise.all([...reserved].map(visibleFacts));
+  return sockets.some((socket) => socket?.identity === identity);
 }

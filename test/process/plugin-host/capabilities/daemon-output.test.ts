@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import {
   appendFileSync,
-  closeSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,38 +34,39 @@ function longFile(name: string, mebibytes: number): string {
   return path;
 }
 
-test("a file of the host is truncated to its tail", () => {
+test("a file of the host is truncated to its tail", async () => {
   const path = longFile("own", 2);
-  assert.ok((truncateOutput({ path, pid: 0, named: false }) ?? MEBIBYTE) < MEBIBYTE / 8);
+  assert.ok(((await truncateOutput({ path, pid: 0, named: false })) ?? MEBIBYTE) < MEBIBYTE / 8);
   const text = readFileSync(path, "utf8");
   assert.match(text, /^\[Systole cut this file: it had grown to 2 MiB\. This is its end\.\]\nx{1023}\n/);
   assert.ok(text.endsWith("\nlast words\n"));
 });
 
-test("a file that the operator chose is truncated when the disk is nearly full", () => {
+test("a file that the operator chose is truncated when the disk is nearly full", async () => {
   const path = longFile("named", 65);
   const printed = { path, pid: 0, named: true };
-  assert.ok((truncateOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
-  assert.ok((truncateOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
+  assert.ok(((await truncateOutput(printed, async () => 0.5)) ?? 0) > 65 * MEBIBYTE);
+  assert.ok(((await truncateOutput(printed, async () => 0.05)) ?? MEBIBYTE) < MEBIBYTE);
 });
 
-test("a long file is still found when its directory has been renamed", (t) => {
+test("a long file is still found when its directory has been renamed", async (t) => {
   mkdirSync(join(directory, "logs"));
   const path = longFile("logs/app", 65);
-  const { descriptor, file } = openOutput(path, false);
-  const daemon = spawn("sleep", ["600"], { stdio: ["ignore", descriptor, "ignore"] });
+  const output = await openOutput(path, false);
+  t.after(() => output.file.close());
+  const daemon = spawn("sleep", ["600"], { stdio: ["ignore", output.file.descriptor, "ignore"] });
   t.after(() => daemon.kill());
 
   renameSync(join(directory, "logs"), join(directory, "logs.old"));
-  const size = truncateOutput({ path, file, pid: daemon.pid ?? 0, named: true });
+  const size = await truncateOutput({ path, file: output.identity, pid: daemon.pid ?? 0, named: true });
 
   assert.equal(size, statSync(join(directory, "logs.old/app")).size);
 });
 
-test("anything but a file of its own is left alone", () => {
-  assert.equal(truncateOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
+test("anything but a file of its own is left alone", async () => {
+  assert.equal(await truncateOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
   const path = longFile("other", 2);
-  assert.equal(truncateOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
+  assert.equal(await truncateOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
   assert.ok(statSync(path).size > 2 * MEBIBYTE);
 });
 
@@ -95,10 +97,33 @@ describe("a daemon that prints endlessly", {
   });
 });
 
-test("a file is opened for appending, and identified by more than its name", () => {
+test("a file is opened for appending, and identified by more than its name", async () => {
   const path = join(directory, "fresh");
-  const { descriptor, file } = openOutput(path, true);
-  closeSync(descriptor);
+  const { file, identity } = await openOutput(path, true);
+  await file.close();
   const { dev, ino } = statSync(path);
-  assert.equal(file, `${dev}:${ino}`);
+  assert.equal(identity, `${dev}:${ino}`);
+});
+
+test("old output expires, unless its resource exists, its daemon runs, or an operator has named the file", async (t) => {
+  const outputFolder = join(directory, "expiring");
+  const states = openStateStore(join(directory, "expiring-state"));
+  const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
+  t.after(() => daemons.stopAll(new AbortController().signal));
+  const names = ["deleted", "recent", "configured", "running", "named"];
+  const fileOf = (name: string) => join(outputFolder, `${name}.log`);
+
+  for (const name of names) {
+    const daemon = daemons.of(name, new Lifetime());
+    await daemon.start("sleep", ["600"], name === "named" ? { logFile: fileOf(name) } : {});
+    if (name !== "running") await daemon.stop({ graceMs: 0 });
+    const written = new Date(Date.now() - (name === "recent" ? 6 : 8) * 24 * 60 * 60_000);
+    utimesSync(fileOf(name), written, written);
+  }
+  await daemons.expireOutput((instance) => instance === "configured");
+
+  assert.deepEqual(
+    names.filter((name) => !existsSync(fileOf(name))),
+    ["deleted"],
+  );
 });

@@ -104,7 +104,7 @@ export function sandboxedPlugin(permissions: Permissions) {
       const index = scenarios.push(scenario) - 1;
       return async (parameters: Partial<Parameters> = {}, lifetime = new Lifetime()): Promise<unknown> => {
         const { manifest, pluginProcess } = await load();
-        const instance = createInstance(manifest, "r", { directory, port: 1, input: [], ...parameters }, heard);
+        const instance = await createInstance(manifest, "r", { directory, port: 1, input: [], ...parameters }, heard);
         return await pluginProcess.call("monitor", [index], 0, instance.caller(lifetime));
       };
     },

@@ -107,14 +107,14 @@ test("ordinary values and the rest of a message stay as they are", () => {
   assert.equal(logged("--password 'kiwi li…\nit's the next line"), "--password '******\nit's the next line");
 });
 
-test("the passwords inside a referenced file are secrets, and its other values are not", (t) => {
+test("the passwords inside a referenced file are secrets, and its other values are not", async (t) => {
   const file = fileWith(t, "PORT=5432\nDB_PASSWORD='kiwi lime'\nDSN=mysql://u:plum@h\n");
-  const { secrets } = resolveSecrets({ environment: `secret:file:${file}`, arguments: "--token pear" });
+  const { secrets } = await resolveSecrets({ environment: `secret:file:${file}`, arguments: "--token pear" });
   assert.equal(redact("5432: kiwi lime, plum, pear", secrets), "5432: ******, ******, ******");
 });
 
-test("the last output of a program is redacted before it is truncated", (t) => {
+test("the last output of a program is redacted before it is truncated", async (t) => {
   const file = fileWith(t, "kiwi lime plum pear fig ".repeat(100));
-  const output = lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
+  const output = await lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
   assert.match(output, /^[* ]+$/);
 });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { ResourceSecrets, resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 
-test("files are read without their final newline, variables are resolved, and other values are unchanged", (context) => {
+test("files are read without their final newline, variables are resolved, and other values are unchanged", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "bmc");
@@ -16,13 +16,13 @@ test("files are read without their final newline, variables are resolved, and ot
   process.env["SYSTOLE_TEST_SECRET"] = "quiet";
   context.after(() => delete process.env["SYSTOLE_TEST_SECRET"]);
   const given = { a: `secret:file:${file}`, b: "secret:env:SYSTOLE_TEST_SECRET", c: "secret:none", d: 5, e: "" };
-  assert.deepEqual(resolveSecrets(given, "x"), {
+  assert.deepEqual(await resolveSecrets(given, "x"), {
     given: { a: "hu sh", b: "quiet", c: "secret:none", d: 5, e: "" },
     secrets: ["hu sh", "quiet"],
   });
 });
 
-test("a missing secret is refused with its location, or omitted where refusal is not allowed", () => {
+test("a missing secret is refused with its location, or omitted where refusal is not allowed", async () => {
   for (const [value, problem] of [
     [
       "secret:file:/no/such/file",
@@ -33,12 +33,12 @@ test("a missing secret is refused with its location, or omitted where refusal is
     ["secret:file:bmc", /bmc is not an absolute path/],
     ["secret:env:SYSTOLE_NO_SUCH", /has no SYSTOLE_NO_SUCH/],
   ] as const) {
-    assert.throws(() => resolveSecrets({ password: value }, "power"), { code: "not-installed", message: problem });
-    assert.deepEqual(resolveSecrets({ password: value, user: "a" }), { given: { user: "a" }, secrets: [] });
+    await assert.rejects(resolveSecrets({ password: value }, "power"), { code: "not-installed", message: problem });
+    assert.deepEqual(await resolveSecrets({ password: value, user: "a" }), { given: { user: "a" }, secrets: [] });
   }
 });
 
-test("Pacemaker's secret is read from the directory of its resource, if it matches its MD5 sum", (context) => {
+test("Pacemaker's secret is read from the directory of its resource, if it matches its MD5 sum", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "db", "password");
@@ -46,8 +46,8 @@ test("Pacemaker's secret is read from the directory of its resource, if it match
   writeFileSync(file, "hush\n");
   writeFileSync(`${file}.sign`, `${createHash("md5").update("hush").digest("hex")}\n`);
   const resolve = () => new ResourceSecrets(directory).resolve("db:1", { password: "lrm://" });
-  assert.deepEqual(resolve(), { given: { password: "hush" }, secrets: ["hush"] });
+  assert.deepEqual(await resolve(), { given: { password: "hush" }, secrets: ["hush"] });
 
   writeFileSync(file, "other\n");
-  assert.deepEqual([resolve().given, resolve().missing !== undefined], [{}, true]);
+  assert.deepEqual([(await resolve()).given, (await resolve()).missing !== undefined], [{}, true]);
 });

@@ -1,0 +1,56 @@
+// Detects a node that is shut out because it started with a wrong clock. Without a stored incarnation, the number comes from the clock alone, and the peers
+// take one that is below the last for a replay. Once the clock is set, a new incarnation gets in, so the peers need not trust anything more.
+
+import type { Timers } from "../../kernel/driver.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { TransportReport } from "./worker-protocol.ts";
+
+const CHECK_INTERVAL_MS = 1_000;
+/** A node that hears a peer normally shares a view with it in less than one interval. */
+const SHUT_OUT_CHECKS = 3;
+/** Less than a machine takes to be replaced, so a smaller error shuts no node out. */
+const MIN_STEP_MS = 10_000;
+
+export interface IncarnationWatch {
+  readonly incarnation: Incarnation;
+  /** The number that the present clock would have given at the start. */
+  readonly startByClock: () => number;
+  /** Whether the node has a peer in its view, or may act alone. */
+  readonly isAdmitted: () => boolean;
+  readonly report: () => Promise<TransportReport>;
+  readonly timers: Pick<Timers, "after">;
+  /** Called at most once, and never after the node has had a peer or quorum: nobody depends on this incarnation. */
+  readonly onOutdated: () => void;
+}
+
+function hearsPeer({ peers }: TransportReport): boolean {
+  return peers.some(({ links }) =>
+    links.some(({ silenceMs }) => (silenceMs ?? Number.POSITIVE_INFINITY) < 2 * CHECK_INTERVAL_MS),
+  );
+}
+
+/** Call `changed` whenever `isAdmitted` may have changed. */
+export function watchIncarnation(watch: IncarnationWatch): { changed(): void; stop(): void } {
+  let isOver = false;
+  let shutOutChecks = 0;
+
+  const changed = (): void => {
+    if (watch.isAdmitted()) stop();
+  };
+
+  const check = async (): Promise<void> => {
+    const isBehind = watch.startByClock() - watch.incarnation > MIN_STEP_MS;
+    shutOutChecks = isBehind && hearsPeer(await watch.report()) ? shutOutChecks + 1 : 0;
+    if (isOver) return;
+
+    if (shutOutChecks >= SHUT_OUT_CHECKS) watch.onOutdated();
+    else cancel = watch.timers.after(CHECK_INTERVAL_MS, () => void check());
+  };
+
+  let cancel = watch.timers.after(CHECK_INTERVAL_MS, () => void check());
+  const stop = (): void => {
+    isOver = true;
+    cancel();
+  };
+  return { changed, stop };
+}

@@ -1,0 +1,132 @@
+// The node's end of the file helper: starts it on demand, sends it calls, and ends it when it is idle.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { EventEmitter } from "node:events";
+import { fileURLToPath } from "node:url";
+import { nowMs } from "../clock.ts";
+import { concurrencyLimit } from "../concurrency.ts";
+import { startUnprotected } from "../scheduling-priority.ts";
+import { type Arguments, type Call, type CallName, callHere, type Results } from "./calls.ts";
+import { type FileOutcome, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
+
+/** Longer than the usual intervals of monitors. */
+const IDLE_MS = 90_000;
+/** After a failed start. The cause, such as an upgrade or a lack of memory, is unlikely to go away sooner. */
+const RETRY_MS = 60_000;
+/** Enough for 15 file systems to hang at once. */
+const THREADS = 64;
+const NODE_FLAGS = ["--max-semi-space-size=1", "--v8-pool-size=1"];
+const ENDED = { code: "EIO", message: "the node's file helper has ended" };
+
+function entryPoint(): string[] {
+  if (!import.meta.url.endsWith(".ts")) return [fileURLToPath(new URL("./file-helper.mjs", import.meta.url))];
+  return ["--import", import.meta.resolve("tsx"), fileURLToPath(new URL("./helper-main.ts", import.meta.url))];
+}
+
+class HelperProcess {
+  /** False if it has ended before it could take a call. */
+  readonly started: Promise<boolean>;
+  hasEnded = false;
+  readonly #process: ChildProcess;
+  /** One listener for each pending call, by its id. */
+  readonly #replies = new EventEmitter();
+  readonly #idleTimer: NodeJS.Timeout;
+  #lastId = 0;
+  #openFiles = 0;
+
+  constructor() {
+    this.#process = startUnprotected(() =>
+      spawn(process.execPath, [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`], {
+        cwd: "/",
+        env: { UV_THREADPOOL_SIZE: `${THREADS}` },
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+        serialization: "advanced",
+        detached: true,
+      }),
+    );
+    this.#idleTimer = setTimeout(() => this.#endIfIdle(), IDLE_MS).unref();
+
+    this.started = new Promise((resolve) => {
+      this.#process.on("message", (message: FromHelper) => {
+        if (message === "ready") resolve(true);
+        else this.#replies.emit(`${message.id}`, message.outcome);
+      });
+      for (const event of ["error", "exit", "disconnect"])
+        this.#process.on(event, () => {
+          resolve(false);
+          this.#end();
+        });
+    });
+  }
+
+  get pid(): number | undefined {
+    return this.#process.pid;
+  }
+
+  async call<Name extends CallName>(name: Name, args: Arguments[Name]): Promise<Results[Name]> {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    const outcome = await new Promise<FileOutcome<Name>>((resolve) => {
+      if (this.hasEnded) return resolve(ENDED);
+      this.#replies.once(`${id}`, resolve);
+      this.#process.send({ id, name, args });
+    });
+
+    this.#idleTimer.refresh();
+    if (name === "close") this.#openFiles -= 1;
+    if ("code" in outcome) throw systemError(outcome);
+    if (name === "open") this.#openFiles += 1;
+    return outcome.result;
+  }
+
+  #endIfIdle(): void {
+    if (this.#openFiles === 0 && this.#replies.eventNames().length === 0) this.#end();
+  }
+
+  #end(): void {
+    this.hasEnded = true;
+    this.#process.kill("SIGKILL");
+    for (const id of this.#replies.eventNames()) this.#replies.emit(id, ENDED);
+  }
+}
+
+function systemError({ code, message }: typeof ENDED): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+/** `onProblem` learns that no helper can start. The node then makes the calls itself, one at a time. */
+export function openFileHelper(onProblem: (text: string) => void): Call {
+  const oneAtATime = concurrencyLimit(1);
+  let helper: HelperProcess | undefined;
+  let retryAtMs = 0;
+
+  const onFailedStart = (): void => {
+    retryAtMs = nowMs() + RETRY_MS;
+    onProblem(
+      "The file helper cannot start, so one file system that hangs may hold up other resources. Restart the node if Systole or Node.js was upgraded.",
+    );
+  };
+
+  const start = (): void => {
+    try {
+      helper = new HelperProcess();
+      void helper.started.then((isReady) => isReady || onFailedStart());
+    } catch {
+      onFailedStart();
+    }
+  };
+
+  return async (name, args) => {
+    // A file that the node has opened while no helper could start.
+    const [path] = args;
+    if (name === "close" && path.startsWith(`/proc/${process.pid}/`))
+      return await oneAtATime(() => callHere(name, args));
+    // The same descriptor is another file in the next helper.
+    if (name === "close" && !path.startsWith(`/proc/${helper?.pid}/`)) throw systemError(ENDED);
+    if (name !== "close" && helper?.hasEnded !== false && nowMs() >= retryAtMs) start();
+
+    const chosen = helper;
+    if (chosen !== undefined && (await chosen.started)) return await chosen.call(name, args);
+    return await oneAtATime(() => callHere(name, args));
+  };
+}

@@ -1,0 +1,18 @@
+// The messages between a node and its file helper. Both are the same build, so nothing is validated.
+
+import type { Arguments, CallName, Results } from "./calls.ts";
+
+/** An upgrade replaces the files under a running node, so a helper refuses a node with another value. Raise the number with every change of the calls. */
+export const PROTOCOL = `1/${process.version}`;
+
+export interface FileRequest {
+  readonly id: number;
+  readonly name: CallName;
+  readonly args: Arguments[CallName];
+}
+
+export type FileOutcome<Name extends CallName = CallName> =
+  | { readonly result: Results[Name] }
+  | { readonly code: string; readonly message: string };
+
+export type FromHelper = "ready" | { readonly id: number; readonly outcome: FileOutcome };

@@ -1,0 +1,131 @@
+// Tells the node's own file systems from foreign ones, without touching a foreign one. The node cannot run without its own anyway; any other may hang.
+//
+// Source: proc_pid_mountinfo(5), proc_pid_fdinfo(5), path_resolution(7).
+
+import { lstatSync, readlinkSync, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { nowMs } from "../clock.ts";
+import { procText } from "../processes/proc.ts";
+
+/** The kernel serves these from memory. */
+const IN_MEMORY = new Set(["proc", "sysfs", "tmpfs", "ramfs", "devtmpfs", "devpts", "cgroup", "cgroup2", "configfs"]);
+/** One operation makes several calls, which share a reading of the table. */
+const TABLE_AGE_MS = 10;
+/** As many as Linux follows. */
+const MAX_LINKS = 40;
+const DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(\/|$)/;
+
+export type MountId = number;
+
+interface Mount {
+  readonly id: MountId;
+  readonly device: string;
+  readonly point: string;
+  readonly type: string;
+}
+
+function parseMounts(table: string): Mount[] {
+  return table.split("\n").flatMap((line) => {
+    const fields = line.split(" ");
+    const [id, , device, , escaped] = fields;
+    if (device === undefined || escaped === undefined) return [];
+
+    const bytes = escaped.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
+    const point = Buffer.from(bytes, "latin1").toString();
+    return [{ id: Number(id), device, point, type: fields[fields.indexOf("-") + 1] ?? "" }];
+  });
+}
+
+/** The mounts at the longest mount point that contains the path, taken as it is written. */
+function innermost(mounts: readonly Mount[], path: string): Mount[] {
+  const above = mounts.filter(({ point }) => point === "/" || `${path}/`.startsWith(`${point}/`));
+  const longest = Math.max(...above.map(({ point }) => point.length));
+  return above.filter(({ point }) => point.length === longest);
+}
+
+function linkTarget(path: string): string | undefined {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : undefined;
+  } catch {
+    // The call itself will meet the error.
+    return undefined;
+  }
+}
+
+/** A path that does not exist yet will be on the file system of its parent. */
+function nearestReal(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return dirname(path) === path ? path : nearestReal(dirname(path));
+  }
+}
+
+const ownTable = (): string => procText("self/mountinfo") ?? "";
+
+export class Mounts {
+  readonly #readTable: () => string;
+  readonly #ownDevices: ReadonlySet<string>;
+  #table = "";
+  #readMs = Number.NEGATIVE_INFINITY;
+  #ownIds: ReadonlySet<MountId> = new Set();
+  #foreign = new Map<string, Mount>();
+
+  /** `ownPaths`: paths that the node itself depends on. */
+  constructor(ownPaths: readonly string[], readTable = ownTable) {
+    const mounts = parseMounts(readTable());
+    this.#readTable = readTable;
+    this.#ownDevices = new Set(
+      ownPaths.flatMap((path) => innermost(mounts, nearestReal(path)).map(({ device }) => device)),
+    );
+  }
+
+  /** The foreign mount that a call on this path would reach, if any. `followsLink`: whether the call follows a link in the last component. */
+  foreignMountOf(path: string, followsLink = true): MountId | undefined {
+    this.#refresh();
+
+    // The name of an open file says nothing once its file system is detached.
+    const [, pid, descriptor] = DESCRIPTOR.exec(path) ?? [];
+    const held =
+      pid === undefined ? undefined : /^mnt_id:\s*(\d+)/m.exec(procText(`${pid}/fdinfo/${descriptor}`) ?? "");
+    if (held && !this.#ownIds.has(Number(held[1]))) return Number(held[1]);
+
+    return this.#foreign.size === 0 ? undefined : this.#walk(path, followsLink);
+  }
+
+  /** Follows links one component at a time, and stops before a foreign mount point. */
+  #walk(path: string, followsLink: boolean): MountId | undefined {
+    const parts = (path.startsWith("/") ? path : `/proc/self/cwd/${path}`).split("/");
+    let reached = "/";
+    for (let links = 0; parts.length > 0 && links < MAX_LINKS; ) {
+      const next = join(reached, parts.shift() ?? "");
+      if (next === reached) continue;
+
+      const mount = this.#foreign.get(next);
+      if (mount !== undefined) return (innermost([...this.#foreign.values()], join(next, ...parts))[0] ?? mount).id;
+
+      const target = parts.length > 0 || followsLink ? linkTarget(next) : undefined;
+      if (target === undefined) reached = next;
+      else {
+        links += 1;
+        if (target.startsWith("/")) reached = "/";
+        parts.unshift(...target.split("/"));
+      }
+    }
+    return undefined;
+  }
+
+  #refresh(): void {
+    if (nowMs() - this.#readMs < TABLE_AGE_MS) return;
+    this.#readMs = nowMs();
+
+    const table = this.#readTable();
+    if (table === this.#table) return;
+    this.#table = table;
+
+    const isOwn = ({ device, type }: Mount): boolean => this.#ownDevices.has(device) || IN_MEMORY.has(type);
+    const mounts = parseMounts(table);
+    this.#ownIds = new Set(mounts.filter(isOwn).map(({ id }) => id));
+    this.#foreign = new Map(mounts.filter((mount) => !isOwn(mount)).map((mount) => [mount.point, mount]));
+  }
+}

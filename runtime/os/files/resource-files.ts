@@ -1,0 +1,146 @@
+// The one way to a path that a resource names. Such a path may be on a file system that hangs, so a node makes only the calls on its own file systems
+// itself, and leaves the others to its file helper. See docs/internals/hung-file-systems.md.
+
+import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
+import { concurrencyLimit } from "../concurrency.ts";
+import { systemCode } from "../errors.ts";
+import { type Arguments, type Call, type CallName, callHere, type FileFacts, factsOf, type Results } from "./calls.ts";
+import type { MountId, Mounts } from "./mounts.ts";
+
+/** Half of libuv's thread pool, which the store needs too: a file in /proc or /sys can block as well. */
+const OWN_CALLS = 2;
+const CALLS_PER_MOUNT = 4;
+/** Calls wait as long as their file system hangs, and each monitor adds one. */
+const MAX_WAITING_CALLS = 1_000;
+/** These act on a symbolic link itself. */
+const ON_LINK: ReadonlySet<CallName> = new Set(["lstat", "readlink", "readHead", "unlink", "rename", "create"]);
+
+interface Isolation {
+  readonly mounts: Pick<Mounts, "foreignMountOf">;
+  readonly callHelper: Call;
+}
+
+/** Module state, because the threads that it protects are. */
+let isolation: Isolation | undefined;
+const scratch = Buffer.alloc(64 * 1024);
+const ownTurn = concurrencyLimit(OWN_CALLS);
+const lanes = new Map<MountId, { readonly turn: typeof ownTurn; calls: number }>();
+
+/** For a node. In other processes, every file system counts as their own. */
+export function isolateForeignFiles(wanted: Isolation): void {
+  isolation = wanted;
+}
+
+/** Whether a call on this path could reach a file system that the node does not depend on. */
+export function isForeign(path: string): boolean {
+  return isolation?.mounts.foreignMountOf(path) !== undefined;
+}
+
+/** Each mount has its own queue, so that one that hangs delays no other. */
+async function callOn<Name extends CallName>(
+  mount: MountId | undefined,
+  name: Name,
+  args: Arguments[Name],
+): Promise<Results[Name]> {
+  if (mount === undefined || isolation === undefined) return await ownTurn(() => callHere(name, args));
+  const { callHelper } = isolation;
+
+  const lane = lanes.get(mount) ?? { turn: concurrencyLimit(CALLS_PER_MOUNT), calls: 0 };
+  if (lane.calls >= MAX_WAITING_CALLS && name !== "close")
+    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
+
+  lanes.set(mount, lane);
+  lane.calls += 1;
+  try {
+    return await lane.turn(() => callHelper(name, args));
+  } finally {
+    lane.calls -= 1;
+    if (lane.calls === 0) lanes.delete(mount);
+  }
+}
+
+/** Rejects with the system's error. Never settles while the file system hangs. */
+export async function fileCall<Name extends Exclude<CallName, "open" | "close">>(
+  name: Name,
+  ...args: Arguments[Name]
+): Promise<Results[Name]> {
+  const [path, target] = args;
+  const paths = name === "rename" && typeof target === "string" ? [path, target] : [path];
+  const mounts = paths.map((one) => isolation?.mounts.foreignMountOf(one, !ON_LINK.has(name)));
+  return await callOn(mounts[0] ?? mounts[1], name, args);
+}
+
+export interface OpenFile {
+  /** On Linux, a name that stays with the file through renames. */
+  readonly path: string;
+  /** Undefined if the file helper holds it. */
+  readonly descriptor: number | undefined;
+  /** Rejects if the file helper has ended meanwhile: a call on `path` may have taken that for a missing file. */
+  close(): Promise<void>;
+}
+
+/** A file that it creates is private. */
+export async function openFile(name: string, flags: number): Promise<OpenFile> {
+  const mount = isolation?.mounts.foreignMountOf(name);
+  const { pid, descriptor } = await callOn(mount, "open", [name, flags]);
+
+  const path = `/proc/${isolation === undefined ? "self" : pid}/fd/${descriptor}`;
+  const close = () => callOn(mount, "close", [path, descriptor]);
+  return { path, descriptor: pid === process.pid ? descriptor : undefined, close };
+}
+
+/** Undefined for whatever the node cannot see: a missing file, or one below a directory that it may not search. */
+export async function visibleFacts(path: string): Promise<FileFacts | undefined> {
+  return isForeign(path) ? await fileCall("stat", path).catch(ifInvisible) : ownFacts(path);
+}
+
+/** The first of these paths that is a regular file. Later ones are not touched. */
+export async function firstFile(paths: readonly string[]): Promise<string | undefined> {
+  for (const path of paths) if ((await visibleFacts(path))?.type === "file") return path;
+  return undefined;
+}
+
+/** A failing file system says nothing about the existence of a file. */
+function ifInvisible(error: unknown): undefined {
+  if (["EIO", "EAGAIN"].includes(systemCode(error))) throw error;
+  return undefined;
+}
+
+/** Like `visibleFacts`, and undefined for a foreign path too. */
+export function ownFacts(path: string): FileFacts | undefined {
+  try {
+    const stats = isForeign(path) ? undefined : statSync(path, { bigint: true, throwIfNoEntry: false });
+    return stats && factsOf(stats);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The start of a file; undefined if it is foreign or unreadable. */
+export function readOwnFile(path: string, maxBytes: number): Buffer | undefined {
+  let descriptor: number | undefined;
+  try {
+    if (isForeign(path)) return undefined;
+    descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+
+    const chunks: Buffer[] = [];
+    for (let size = 0, more = 1; more > 0 && size < maxBytes; size += more) {
+      more = readSync(descriptor, scratch, 0, Math.min(scratch.length, maxBytes - size), null);
+      chunks.push(Buffer.from(scratch.subarray(0, more)));
+    }
+    return Buffer.concat(chunks);
+  } catch {
+    return undefined;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
+/** Undefined if the file is foreign or cannot be watched. */
+export function watchOwnFile(path: string, onChange: () => void): FSWatcher | undefined {
+  try {
+    return isForeign(path) ? undefined : watch(path, { persistent: false }, onChange).on("error", onChange);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,30 @@
+// Tests which instances count as configured when old output is deleted.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { scheduleOutputExpiry } from "../../../runtime/node/output-expiry.ts";
+
+const cib = parseXml(
+  '<cib><configuration><resources><primitive id="web"/><clone id="all"><primitive id="db"/></clone></resources></configuration></cib>',
+);
+
+function expiredWith(primary: boolean): string[] {
+  const expired: string[] = [];
+  const due: (() => void)[] = [];
+  const after = (_: number, run: () => void) => {
+    due.push(run);
+    return () => undefined;
+  };
+  const expireOutput = async (isConfigured: (instance: string) => boolean) =>
+    void expired.push(...["web", "db:1", "gone", "gone:0"].filter((instance) => !isConfigured(instance)));
+
+  scheduleOutputExpiry({ host: { cib, standing: { primary } }, plugins: { expireOutput }, timers: { after } });
+  due[0]?.();
+  return expired;
+}
+
+test("only the output of deleted resources expires, and only with quorum", () => {
+  assert.deepEqual(expiredWith(true), ["gone", "gone:0"]);
+  assert.deepEqual(expiredWith(false), []);
+});
