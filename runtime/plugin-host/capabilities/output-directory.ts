@@ -6,6 +6,7 @@ import { epochMs } from "../../os/clock.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { fileCall, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { closeOutput, type Output, openOutput } from "./daemon-output.ts";
+import { instanceFileName } from "./instance-file.ts";
 
 /** Long enough to find out why a resource failed before it was deleted. */
 const EXPIRY_MS = 7 * 24 * 60 * 60_000;
@@ -14,7 +15,7 @@ const SUFFIX = ".log";
 const KEEP_SUFFIX = ".keep";
 
 export function managedOutput(directory: string, instance: string): string {
-  return join(directory, `${encodeURIComponent(instance)}${SUFFIX}`);
+  return join(directory, `${instanceFileName(instance)}${SUFFIX}`);
 }
 
 /** Opens the file that the operator has `named`, or else empties the host's. Rejects when the signal aborts, even if the file system hangs. */
