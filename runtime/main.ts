@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
+import { watchForBooth } from "./api/booth-access.ts";
 import { Invitations } from "./api/invitations.ts";
 import { openMetricsServer } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
@@ -42,6 +43,7 @@ import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
+import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
@@ -59,6 +61,7 @@ import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
+import type { TicketSnapshot } from "./services/tickets/snapshot.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 
 export interface RunningNode {
@@ -88,6 +91,8 @@ type Closers = (() => Promise<void> | void)[];
 interface NodeStart {
   readonly incarnation: Incarnation;
   readonly startedEpochMs: number;
+  readonly ticketFile: TicketFile;
+  readonly tickets: TicketSnapshot | undefined;
   /** Monotonic. */
   readonly startedMs: number;
 }
@@ -132,6 +137,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
+      tickets: start.tickets,
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
@@ -175,7 +181,18 @@ async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promis
 
   try {
     refuseBeforeReset(config.stateDirectory);
-    const start = { incarnation: directory.incarnation, startedEpochMs, startedMs };
+    const ticketFile = new TicketFile({
+      ...config,
+      warn: (text) => parts.log.write("error", text, { code: "tickets-unsaved" }),
+    });
+    closers.push(async () => void (await ticketFile.flush()));
+    const start = {
+      incarnation: directory.incarnation,
+      startedEpochMs,
+      ticketFile,
+      tickets: await ticketFile.load(),
+      startedMs,
+    };
     return { log: parts.log, close, restart, ...(await assemble(config, keys, start, parts, closers)) };
   } catch (error) {
     await close();
@@ -289,10 +306,12 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),
   });
+  const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
   const { metrics: at } = config;
   const metrics =
     at && openMetricsServer({ at, report: () => handlers.status({}, OWNER), statistics: host.statistics, log });
   return async () => {
+    stopWatching();
     invitations.close();
     placements.close();
     metrics?.close();
@@ -348,6 +367,7 @@ async function assemble(
     machine,
     network,
     store,
+    ticketFile: start.ticketFile,
     plugins,
     log,
     history,

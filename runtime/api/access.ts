@@ -6,7 +6,8 @@ import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import { SystoleError } from "../os/errors.ts";
 import { type PeerCredentials, socketPeer } from "../os/native.ts";
-import { findUserName, type Group } from "../os/system-names.ts";
+import { findUserName, type Group, type User } from "../os/system-names.ts";
+import { validateParams } from "../protocol/control/request-line.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
 
 /** `readOnly` may read everything but secrets. `change` may do everything. */
@@ -54,8 +55,8 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   shutdown: "change",
 };
 
-/** The group of each role, if that group exists. */
-export type Access = { readonly [Name in Role]?: Group };
+/** The group of each role, if that group exists. `booth` may read, and call crm_ticket (booth-access.ts). */
+export type Access = { readonly [Name in Role]?: Group } & { readonly booth?: User };
 
 export interface Caller {
   readonly role: Role;
@@ -68,7 +69,13 @@ export interface Caller {
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
 export function isOwnerOnly(access: Access): boolean {
-  return access.readOnly === undefined && access.change === undefined;
+  return access.readOnly === undefined && access.change === undefined && access.booth === undefined;
+}
+
+/** The groups whose members can open the socket. Each caller still needs a role. */
+export function socketGroups({ readOnly, change, booth }: Access): Group[] {
+  const groups = [readOnly, change, booth?.group].filter((group) => group !== undefined);
+  return groups.filter(({ id }, at) => groups.findIndex((group) => group.id === id) === at);
 }
 
 /** What is known of a client as soon as it connects. */
@@ -100,10 +107,10 @@ export function peerCredentials(socket: Socket): PeerCredentials | undefined {
   return typeof descriptor === "number" && descriptor >= 0 ? socketPeer(descriptor) : undefined;
 }
 
-function roleOf({ uid, groups }: PeerCredentials, { readOnly, change }: Access): Role | undefined {
+function roleOf({ uid, groups }: PeerCredentials, { readOnly, change, booth }: Access): Role | undefined {
   const isIn = (group: Group | undefined): boolean => group !== undefined && groups.includes(group.id);
   if (uid === 0 || isIn(change)) return "change";
-  return isIn(readOnly) ? "readOnly" : undefined;
+  return isIn(readOnly) || uid === booth?.uid ? "readOnly" : undefined;
 }
 
 /** User names rarely change, and a monitoring client connects every second. */
@@ -121,9 +128,19 @@ function cachedUserName(uid: number): Promise<string> {
   return name;
 }
 
+/** A quick call runs within the node or not at all, so it can touch nothing but tickets. */
+function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
+  if (method !== "cluster-tool") return false;
+  const { name, quick } = validateParams(method, params);
+  return name === "crm_ticket" && quick === true;
+}
+
 /** @throws SystoleError `not-allowed` */
-export function authorize({ role, user }: Caller, method: ApiMethod, { change }: Access): void {
+export function authorize({ role, uid, user }: Caller, method: ApiMethod, params: unknown, access: Access): void {
+  const { change, booth } = access;
   if (role === "change" || ROLES[method] === "readOnly") return;
+  if (uid === booth?.uid && isQuickTicketCall(method, params)) return;
+
   const [name = ""] = user.split("@");
   const what = method === "backup" ? "would show its secrets" : "changes something";
   const next =

@@ -26,18 +26,27 @@ const NEW_SUFFIX = ".new";
 
 /**
  * Opens the socket for its owner and the members of `groups`. `warn` reports anything that still keeps them out.
+ * Returns a function that replaces the groups.
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
 export async function listenForGroups(
   groups: readonly Group[],
   at: { readonly server: Server; readonly path: string; readonly warn: (text: string) => void },
-): Promise<void> {
+): Promise<(groups: readonly Group[]) => void> {
   reserveSocket(at.path);
   await removeStaleSocket(at.path);
-  await listen(at.server, at.path, (temporary, isOwnDirectory) => {
-    if (groups.length > 0) share(temporary, groups, at.warn);
-    if (groups.length > 0) allowTraversal(dirname(at.path), isOwnDirectory, at.warn);
+
+  let isOwnDirectory = false;
+  const open = (path: string, wanted: readonly Group[]): void => {
+    if (wanted.length === 0) return;
+    share(path, wanted, at.warn);
+    allowTraversal(dirname(at.path), isOwnDirectory, at.warn);
+  };
+  await listen(at.server, at.path, (temporary, isOwn) => {
+    isOwnDirectory = isOwn;
+    open(temporary, groups);
   });
+  return (wanted) => open(at.path, wanted);
 }
 
 /** A file has one group; further groups go into its ACL. */

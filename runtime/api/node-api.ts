@@ -40,6 +40,7 @@ import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
+import { withBoothAsAgent } from "./booth-access.ts";
 import { ChangeCheck } from "./change-check.ts";
 import { runClusterTool } from "./cluster-tool.ts";
 import { withDroppedPeers } from "./dropped-peers.ts";
@@ -92,7 +93,12 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
     "cluster-tool": (query, caller) =>
-      runClusterTool(query, caller, { ...deps, ...pluginList, status: read.status, request: operator.request }),
+      runClusterTool(withBoothAsAgent(query, caller), caller, {
+        ...deps,
+        ...pluginList,
+        status: read.status,
+        request: operator.request,
+      }),
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);
       if (found.length > 0) return { plugins: found };

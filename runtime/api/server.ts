@@ -8,6 +8,7 @@ import { didYouMean } from "../model/nearest.ts";
 import type { EventListener, EventLog } from "../node/events/event-log.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import { type ErrorCode, SystoleError } from "../os/errors.ts";
+import type { User } from "../os/system-names.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import { isMethod, parseRequest, type RequestLine, validateParams } from "../protocol/control/request-line.ts";
 import {
@@ -31,6 +32,7 @@ import {
   peerCredentials,
   ROLES,
   type Role,
+  socketGroups,
 } from "./access.ts";
 import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
@@ -68,6 +70,8 @@ export interface ApiServerOptions {
 }
 
 export interface ApiServer {
+  /** Lets this user read, and change tickets, from its next connection on. */
+  admitBooth(user: User): void;
   /** Closes all connections and removes the socket. Idempotent. */
   close(): Promise<void>;
 }
@@ -93,21 +97,25 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
     readOnly: new ClientSlots({ clients: API_LIMITS.readers, perOwner: API_LIMITS.readersPerUser }),
   };
   const throttle = new ReadThrottle();
-  const { path, access = {}, warn = () => {} } = options;
+  const { path, warn = () => {} } = options;
+  let { access = {} } = options;
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     const peer = identifyPeer(socket, access);
     if (peer === undefined) return turnAway(socket, "not-allowed", NO_ROLE);
     const slots = slotsOf[peer.role];
     if (!slots.hasRoomFor(peer.owner)) return turnAway(socket, "too-many-clients", NO_ROOM);
 
-    const client = new Client(socket, options, { slots, throttle }, peer);
+    const client = new Client(socket, { ...options, access }, { slots, throttle }, peer);
     // Also to a client that has to wait: without a greeting, it would take the node for hung.
     client.sendHello();
     slots.add(client);
   });
-  const groups = [access.readOnly, access.change].filter((group) => group !== undefined);
-  await listenForGroups(groups, { server, path, warn });
+  const share = await listenForGroups(socketGroups(access), { server, path, warn });
   return {
+    admitBooth(booth) {
+      access = { ...access, booth };
+      share(socketGroups(access));
+    },
     async close() {
       rmSync(options.path, { force: true });
       for (const slots of Object.values(slotsOf)) {
@@ -397,7 +405,7 @@ class Client implements EventListener, SlotHolder {
         `There is no request "${method}".${didYouMean(method, Object.keys(API))}`,
       );
     }
-    authorize(caller, method, this.#options.access ?? {});
+    authorize(caller, method, params, this.#options.access ?? {});
     const start = (): unknown => {
       if (method === "subscribe") return this.#subscribe(validateParams(method, params), caller);
       if (method === "look-only") return this.#dropToReadOnly(caller);

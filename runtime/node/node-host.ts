@@ -7,6 +7,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { editsTickets } from "../model/edits/ticket.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
 import { logFailedRequest } from "../os/log.ts";
@@ -51,11 +52,13 @@ import { PeerRpc } from "./rpc/peer-rpc.ts";
 import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
 import type { Store } from "./store/store.ts";
+import type { TicketFile } from "./store/ticket-file.ts";
 
 export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
   readonly machine: NodeMachine;
   readonly network: NetworkLink;
   readonly store: Store;
+  readonly ticketFile: Pick<TicketFile, "save" | "flush">;
   readonly plugins: PluginHost;
   readonly planner: Planner;
   readonly version: string;
@@ -218,7 +221,12 @@ export class NodeHost {
   change(request: ChangeRequest): Promise<ChangeOutcome> {
     const outcome = this.#changes.wait(request.id);
     this.#driver.input({ type: "change", request });
-    return outcome;
+    return request.edits.some(editsTickets) ? outcome.then((decided) => this.#afterSavingTickets(decided)) : outcome;
+  }
+
+  async #afterSavingTickets(outcome: ChangeOutcome): Promise<ChangeOutcome> {
+    const reason = outcome.outcome === "done" ? await this.#deps.ticketFile.flush() : undefined;
+    return reason === undefined ? outcome : { outcome: "unknown", reason };
   }
 
   /** Resolves with the coordinator's response. */
@@ -275,6 +283,9 @@ export class NodeHost {
       case "persist":
         this.#persist(effect);
         break;
+      case "save-tickets":
+        this.#deps.ticketFile.save(effect.snapshot);
+        break;
       case "slot-write":
         void sendReset(effect, this.#recorder.nameOf(this.#deps.self)).then((problem) =>
           this.#driver.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
@@ -305,10 +316,7 @@ export class NodeHost {
         this.#requests.resolve(effect.requestId, effect.outcome);
         break;
       case "cib":
-        this.#keepPluginsReady();
-        this.#readiness.changed();
-        plugins.trust.lockChanged(effect.cib);
-        this.events.changed();
+        this.#cibChanged(effect.cib);
         break;
       case "standing":
         this.#unfencing.check();
@@ -334,6 +342,13 @@ export class NodeHost {
         this.#exit(effect);
         break;
     }
+  }
+
+  #cibChanged(cib: Element): void {
+    this.#keepPluginsReady();
+    this.#readiness.changed();
+    this.#deps.plugins.trust.lockChanged(cib);
+    this.events.changed();
   }
 
   #keepPluginsReady(): void {

@@ -30,6 +30,18 @@ export async function findGroups(names: readonly string[]): Promise<(Group | und
   });
 }
 
+export interface User {
+  readonly uid: number;
+  /** The primary group, under the user's name. */
+  readonly group: Group;
+}
+
+/** Undefined for an unknown name. */
+export async function findUser(name: string): Promise<User | undefined> {
+  const [[found, , uid, gid] = []] = await lookUp("passwd", [name]);
+  return found === name ? { uid: Number(uid), group: { name: `of ${name}`, id: Number(gid) } } : undefined;
+}
+
 /** Falls back to "uid 1000". */
 export async function findUserName(uid: number): Promise<string> {
   const [[name = ""] = []] = await lookUp("passwd", [`${uid}`]);

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
+import { TICKETS_FEATURE_LEVEL, ticketsOf } from "../../model/edits/ticket.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { PreviewOptions, WaitOptions } from "../change/types.ts";
@@ -86,9 +87,21 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
+  if (cib !== undefined && report !== undefined) ticketWarnings(cib, report).forEach(warn);
   if (cib !== undefined && mayRebalance(cib))
     warn(
       `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,
+    );
+}
+
+/** A node of an earlier release keeps tickets only in memory. */
+function ticketWarnings(cib: Element, { node, standing }: StatusReport): string[] {
+  if (node.featureLevel >= TICKETS_FEATURE_LEVEL || (standing?.view.members.length ?? 1) > 1) return [];
+  return ticketsOf(cib)
+    .filter(({ granted }) => granted)
+    .map(
+      ({ name }) =>
+        `${node.name} runs an older release, and no other node has the ticket ${name}, so it will be lost. Unless the cluster is in maintenance, what needs it stops when ${node.name} returns, until it is granted again.`,
     );
 }
 

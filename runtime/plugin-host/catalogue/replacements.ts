@@ -28,7 +28,6 @@ const NEED_PACEMAKER = table({
   ClusterMon: 'it follows the daemons of Pacemaker. Use an alert: "systole alert"',
   pingd: `it is a daemon of Pacemaker. Use ${referenceOf("resource-agent", "ping")}`,
   SystemHealth: "it needs daemons of Pacemaker. Use ocf:pacemaker:HealthSMART or another health agent",
-  "booth-site": 'booth is not tested with Systole. Grant tickets with "systole ticket grant"',
   "azure-events azure-events-az":
     'it waits for pending operations in the CIB, where Systole records only results. Before planned maintenance, run "systole standby"',
 });

@@ -130,6 +130,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       reopen: () => {},
     },
     history: { add: () => {}, find: () => Promise.resolve([]) },
+    ticketFile: { save: () => {}, flush: () => Promise.resolve(undefined) },
     planner: new Planner(assert.fail),
     version: "1",
     nodeReport: async () => [],

@@ -1,0 +1,69 @@
+// Opens the control socket to booth's user as soon as the configuration uses tickets. booth ignores a failed crm_ticket, so a refusal would go unnoticed.
+
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { configSection } from "../model/cib/sections.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { errorText } from "../os/errors.ts";
+import { nativeProblem } from "../os/native.ts";
+import { findUser } from "../os/system-names.ts";
+import type { ApiParams } from "../protocol/control/schema.ts";
+import type { Caller } from "./access.ts";
+import type { ApiServer } from "./server.ts";
+
+/** booth's default `site-user`. */
+const BOOTH_USER = "hacluster";
+
+/** Returns a function that ends the watch. The user is looked up at each change of the configuration, until it exists. */
+export function watchForBooth(
+  host: Pick<NodeHost, "cib" | "events">,
+  server: Pick<ApiServer, "admitBooth">,
+  warn: (text: string) => void,
+): () => void {
+  let checked: Element | undefined;
+  let isWatching = true;
+
+  const admit = async (): Promise<void> => {
+    const user = await findUser(BOOTH_USER);
+    if (user === undefined || !isWatching) return;
+
+    const problem = nativeProblem();
+    if (problem !== undefined) throw new Error(problem);
+    server.admitBooth(user);
+    isWatching = false;
+  };
+  const changed = (): void => {
+    const configuration = childNamed(host.cib, "configuration");
+    if (!isWatching || configuration === checked) return;
+    checked = configuration;
+    if (!usesTickets(host.cib)) return;
+
+    admit().catch((error: unknown) =>
+      warn(
+        `booth cannot change tickets as ${BOOTH_USER}: ${errorText(error)}. Set site-user=root in its configuration.`,
+      ),
+    );
+  };
+
+  const stopListening = host.events.listen({ event: () => {}, changed });
+  changed();
+  return () => {
+    isWatching = false;
+    stopListening();
+  };
+}
+
+/** booth's changes run within the node, like those of an agent, even if no agent has started it. Its user may not make them from a process. */
+export function withBoothAsAgent(call: ApiParams<"cluster-tool">, { role }: Caller): ApiParams<"cluster-tool"> {
+  return role === "change" ? call : { resource: Buffer.from("booth").toString("hex"), ...call };
+}
+
+function usesTickets(cib: Element): boolean {
+  const hasBooth = (parent: Element | undefined): boolean =>
+    parent?.children.some((child) =>
+      child.name === "group" ? hasBooth(child) : child.attributes["type"] === "booth-site",
+    ) === true;
+  return (
+    childNamed(configSection(cib, "constraints"), "rsc_ticket") !== undefined ||
+    hasBooth(configSection(cib, "resources"))
+  );
+}
