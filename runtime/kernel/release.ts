@@ -7,6 +7,7 @@
  * 3: node list catch-up (`services/roster/`), compressed messages, and heartbeat probes (`kernel/membership/heartbeat-detector.ts`).
  * 4: JSON messages, brief states (`kernel/cib/formation.ts`), and batched appends (`kernel/cib/batcher.ts`).
  * 5: the node list and key changes are in the replicated log, and a fence records its cause.
- * 6: the release 0.2.0.
+ * 6: attribute requests go to the attribute's node (`services/attributes/`), a change may tolerate later ones (`kernel/cib/precondition.ts`), operations
+ *    carry names and parameters of any size (`services/older-members.ts`), and start records are reported (`services/start-records/`).
  */
 export const FEATURE_LEVEL = 6;
