@@ -347,7 +347,6 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/services/controller/planning/unexpected-changes.ts": "compares two documents",
   "runtime/services/controller/voters.ts": "state that all nodes must read alike, whatever their clocks say",
   "runtime/services/guard.ts": "judges which pairs an edit touches",
-  "runtime/pacemaker-tools/cib/agent-values.ts": "restores the pairs that agents wrote, in plain sets only",
   "runtime/pacemaker-tools/cib/commands.ts": "tells the replacement of one pair from that of a section",
   "runtime/pacemaker-tools/cib/presentation.ts": "hides and restores pairs, whichever of them counts",
   "runtime/pacemaker-tools/cib/summary.ts": "describes the pairs that a change touches",

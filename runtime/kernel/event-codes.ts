@@ -163,6 +163,7 @@ export const EVENT_CODES = [
   "plugin-runs",
   "plugin-updated",
   "plugins-run-as-root",
+  "secret-missing",
   // Only in the log
   "access",
   "audit",
