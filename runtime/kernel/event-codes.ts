@@ -178,7 +178,9 @@ export const EVENT_CODES = [
   "planner",
   "priority-denied",
   "spawner-ended",
+  "started",
   "store-tail",
+  "tickets-unsaved",
 ] as const;
 
 /** A code that this release gives an event. One that is read from a file or from another node is any string. */

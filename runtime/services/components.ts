@@ -42,7 +42,7 @@ export class Components {
   /** The component that awaits each change, by request id. Other changes were requested from outside. */
   readonly requesters = new Map<string, Requester>();
   /** The time of the current step. */
-  protected nowMs = 0;
+  nowMs = 0;
   readonly #name: string;
   #lastCallId: number;
 
