@@ -133,7 +133,7 @@ export interface Dials extends ProcessOptions {
   readonly clockDrift: number;
   readonly primitives: number;
   readonly stonithAction: "off" | "reboot";
-  readonly noQuorumPolicy: "stop" | "freeze";
+  readonly noQuorumPolicy: "stop" | "freeze" | "demote";
   /** The property enable-startup-probes. */
   readonly startupProbes: boolean;
   readonly faultIntervalMs: number;

@@ -194,11 +194,11 @@ const upgradesWithoutProbes = (dials: Dials): Dials => ({
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
-/** Frozen minorities last long, and their services fail, so that their plans restart some. */
-const frozenMinorities = (dials: Dials): Dials => ({
+/** Minorities last long and keep their unpromoted copies. These fail, so that their plans restart them. */
+const demotedMinorities = (dials: Dials): Dials => ({
   ...quiet(dials),
   primitives: 8,
-  noQuorumPolicy: "freeze",
+  noQuorumPolicy: "demote",
   devices: { ...dials.devices, failRate: 1 },
   changeIntervalMs: 1e9,
   faultIntervalMs: 2_000,
@@ -321,7 +321,7 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
   "action-without-quorum": {
     ...all,
     minutes: 1,
-    turn: frozenMinorities,
+    turn: demotedMinorities,
     text: "nobody asks whether the view is primary before something is started",
   },
   "missing-incarnation-check": {
