@@ -6,7 +6,7 @@ import { procText } from "../processes/proc.ts";
 import type { ChildRequest } from "./child.ts";
 
 const SHELL = "/bin/sh";
-const ENTER = 'cd -P "$1" || exit 126; unset OLDPWD; shift; exec "$@"';
+const ENTER = 'cd -P "$1" || exit 126; unset OLDPWD PWD; shift; exec "$@"';
 const REDIRECT = 'exec >>"$1" 2>&1; shift';
 
 /** The program keeps the shell's pid, mark and session. */
