@@ -17,9 +17,21 @@ test("concurrent writers neither overwrite nor starve each other", async (t) => 
   for (const node of lab.nodes) lab.start(node);
   await lab.together(...lab.nodes);
 
-  async function asAgent(node: ClusterNode, line: string): Promise<string> {
+  function crmAttribute(node: ClusterNode, line: string) {
     const call = { name: "crm_attribute", words: line.split(" ").map(hex), resource: hex("db") };
-    const { code, out, err } = await lab.client(node).call("cluster-tool", call);
+    return lab.client(node).call("cluster-tool", call);
+  }
+
+  // The coordinator lists the nodes a moment after the view has formed.
+  for (const node of lab.nodes) {
+    for (const name of ["n1", "n2"]) {
+      const isListed = async () => (await crmAttribute(node, `-N ${name} -l forever -n unset -G -d 0`)).code === 0;
+      await eventually(isListed, `the CIB lists ${name}`);
+    }
+  }
+
+  async function asAgent(node: ClusterNode, line: string): Promise<string> {
+    const { code, out, err } = await crmAttribute(node, line);
     assert.equal(code, 0, Buffer.from(err, "hex").toString());
     return Buffer.from(out, "hex").toString().trim();
   }
