@@ -9,10 +9,10 @@ import { mapChildren } from "./cib/sections.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
+import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
-const NAME = /pass|community|secret|token|credential|key|kg$/i;
 const REFERENCE = /^secret:(?:file:|env:|\/)/;
 /** The value that Pacemaker's `cibsecret` leaves in the CIB. */
 export const PACEMAKER_SECRET = "lrm://";
@@ -20,23 +20,12 @@ export const PACEMAKER_SECRET = "lrm://";
 /** Shorter values, and these keywords, also occur in harmless text: `passive=true`. */
 const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
-/** Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`. */
-const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-([^#]+)/;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
 /** True for a reference to a secret that is stored on each node. */
 export function isSecretReference(value: string): boolean {
   return value === PACEMAKER_SECRET || REFERENCE.test(value);
-}
-
-export function isSecretName(name: string): boolean {
-  return NAME.test(name);
-}
-
-/** The resource that a transient attribute would describe, by its name. */
-export function resourceOfAttribute(name: string): string | undefined {
-  return PER_RESOURCE.exec(name)?.[1];
 }
 
 /** True if a secret is unlike ordinary words, so that it can be redacted wherever it occurs. */

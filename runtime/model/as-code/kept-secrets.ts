@@ -4,9 +4,10 @@
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { embeddedPasswords } from "../embedded-passwords.ts";
-import { isDistinctive, isSecretName, secretsInRecipient } from "../secrets.ts";
+import { isDistinctive, secretsInRecipient } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { parseIntervalMs } from "../values/duration.ts";
+import { isSecretName } from "../values/secret-name.ts";
 import { isGeneratedId } from "./reconcile.ts";
 import { isPlain, OPTION_SETS } from "./state.ts";
 

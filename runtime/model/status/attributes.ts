@@ -1,8 +1,8 @@
 // Formats node attributes for the status: filtered, grouped by value, and redacted.
 
-import { redactPasswordsInValue } from "../embedded-passwords.ts";
+import { REDACTED, redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
-import { BLOT, isSecretName, resourceOfAttribute } from "../secrets.ts";
+import { isSecretName, resourceOfAttribute } from "../values/secret-name.ts";
 import type { NodeStatus } from "./schema.ts";
 
 /** The cluster's own state, which other parts of the status show. */
@@ -14,7 +14,7 @@ const MAX_VALUE_CHARACTERS = 40;
 
 export function redactedAttribute(name: string, value: string): string {
   const isSecret = value !== "" && isSecretName(name) && resourceOfAttribute(name) === undefined;
-  return isSecret ? BLOT : redactPasswordsInValue(value);
+  return isSecret ? REDACTED : redactPasswordsInValue(value);
 }
 
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {

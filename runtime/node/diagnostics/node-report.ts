@@ -5,7 +5,8 @@ import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } fro
 import { setImmediate as turn } from "node:timers/promises";
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
-import { BLOT, isSecretName, withoutMarked } from "../../model/secrets.ts";
+import { BLOT, withoutMarked } from "../../model/secrets.ts";
+import { isSecretName } from "../../model/values/secret-name.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { runCommand } from "../../os/programs/run.ts";

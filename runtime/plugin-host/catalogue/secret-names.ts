@@ -3,7 +3,8 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
-import { BLOT, isSecretName, isShared, parameterNames } from "../../model/secrets.ts";
+import { BLOT, isShared, parameterNames } from "../../model/secrets.ts";
+import { isSecretName } from "../../model/values/secret-name.ts";
 import { pacer } from "../../os/concurrency.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";

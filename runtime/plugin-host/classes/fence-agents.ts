@@ -7,8 +7,8 @@
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { agentRefusal, plugArgument, switchesOutlets } from "../../model/fence-agents.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { isSecretName } from "../../model/secrets.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
+import { isSecretName } from "../../model/values/secret-name.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import { canFence, PROVIDES, targetName, UNFENCING } from "../../services/fencer/devices.ts";

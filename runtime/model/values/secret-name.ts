@@ -1,0 +1,14 @@
+// Recognises a secret by its name. `systole status` needs only this, and starts faster without the redaction of CIBs.
+
+const NAME = /pass|community|secret|token|credential|key|kg$/i;
+/** Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`. */
+const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-([^#]+)/;
+
+export function isSecretName(name: string): boolean {
+  return NAME.test(name);
+}
+
+/** The resource that a transient attribute would describe, by its name. */
+export function resourceOfAttribute(name: string): string | undefined {
+  return PER_RESOURCE.exec(name)?.[1];
+}
