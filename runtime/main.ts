@@ -270,7 +270,7 @@ function openNetwork(start: ReturnType<typeof networkStart>, { log, manager }: P
 /** Returns a function that stops watching. */
 function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, network: NetworkLink): () => void {
   const text =
-    "The clock was wrong when this node started, so the other nodes ignore it. It starts anew with the time that is set now.";
+    "The clock was wrong when this node started, so the other nodes ignore it. It restarts with the time that is set now.";
   const { changed, stop } = watchIncarnation({
     incarnation,
     startByClock: () => epochMs() - (nowMs() - startedMs),

@@ -17,7 +17,7 @@ import { setInitialStickiness } from "./stickiness.ts";
 
 /** A node starts within seconds. On timeout it is left running. */
 const START_TIMEOUT_MS = 60_000;
-/** A node that starts anew has its modules loaded already. */
+/** A node that restarts has its modules loaded already. */
 const RESTART_TIMEOUT_MS = 10_000;
 /** A joining node needs a new view with its peers first. */
 const QUORUM_TIMEOUT_MS = 60_000;
@@ -68,7 +68,7 @@ async function launch<Result>(
   try {
     return await finish();
   } catch (error) {
-    // A node that is shut out starts anew when its clock is set.
+    // A node that is shut out restarts when its clock is set.
     const connection = hasCode(error, "connection-lost") ? await awaitSocket(config, RESTART_TIMEOUT_MS) : undefined;
     if (connection === undefined) throw error;
     session = createSession(connection, who);

@@ -35,7 +35,7 @@ async function restarts(changes: Partial<IncarnationWatch>): Promise<number> {
   return count;
 }
 
-test("a node that is shut out starts anew once its clock is set", async () => {
+test("a node that is shut out restarts once its clock is set", async () => {
   assert.equal(await restarts({}), 1);
 });
 
