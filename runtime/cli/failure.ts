@@ -2,7 +2,7 @@
 
 import { EXIT, SystoleError } from "../os/errors.ts";
 
-/** Ends a command that has printed its result, with an exit code outside the table: `status --check` and `config diff`. */
+/** Ends a command that has printed its result, with an exit code of its own choice. */
 export class CommandExit extends Error {
   readonly exitCode: number;
 

@@ -105,10 +105,8 @@ export async function printApplied(
 
 export async function printPreview(io: CliIo, flags: ChangeOptions, change: Change): Promise<void> {
   const preview = await previewChange(io, flags, change);
-  const { edits, summary, warnings, version, interruptions } = preview;
+  const { edits, summary, warnings, version, interruptions, cautions: notes = [] } = preview;
   const { lines, data } = await renderPreview(io, preview);
-  // The other notes report what was done.
-  const notes = preview.notes.filter((note) => note.startsWith("Warning:"));
   const report = { ...data, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
   const shown = edits.length === 0 ? [summary] : lines;
   printResult(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);

@@ -4,7 +4,7 @@ import { childNamed } from "../kernel/cib/element.ts";
 import { addLevelEdits, levelsOf, refusedDevice, removeLevelEdits } from "../model/edits/fence-level.ts";
 import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow } from "../os/errors.ts";
-import { validateLevel } from "../services/fence-coverage.ts";
+import { levelGap } from "../services/fence-coverage.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { type DeleteOptions, deleteResources } from "./resources/delete.ts";
@@ -37,7 +37,7 @@ export function addLevel(session: Session, node: string, level: string, devices:
   return new Change(session, {
     edit: (cib) => {
       const found = findAnyNode(cib, node);
-      const problem = "refused" in found ? undefined : validateLevel(cib, found.name, devices);
+      const problem = "refused" in found ? undefined : levelGap(cib, found.name, devices)?.text;
       return problem === undefined ? addLevelEdits(cib, node, level, devices) : { refused: problem, code: "level" };
     },
   });

@@ -338,7 +338,7 @@ class NodeKernel implements Kernel {
     const numUpdates = versionOf(head).numUpdates + 1;
     const next =
       tree ?? composeCib(durableDocument(head), statusOf(head), numUpdates, { quorate: verdict.quorate, coordinator });
-    replication.establish(primaryNumber, verdict.reason, next);
+    replication.establish(primaryNumber, verdict, next);
     if (primaryNumber > 0) {
       this.#carried.fenced = [];
       this.#carried.startOverride = false;
@@ -372,10 +372,10 @@ class NodeKernel implements Kernel {
     if (this.#replication === undefined) return;
     this.#formation?.reconsider(this.#replication.head);
     // Publish a changed reason, so that an operator who recovers step by step sees what is still missing.
-    const [reason, standing] = [this.#formation?.obstacle, this.standing];
-    if (reason === undefined || standing?.established !== true || standing.reason === reason) return;
-    this.#replication.stillNotPrimary(reason);
-    this.#emit({ type: "standing", standing: { ...standing, reason } });
+    const [obstacle, standing] = [this.#formation?.obstacle, this.standing];
+    if (obstacle === undefined || standing?.established !== true || standing.reason === obstacle.reason) return;
+    this.#replication.stillNotPrimary(obstacle);
+    this.#emit({ type: "standing", standing: { ...standing, ...obstacle } });
   }
 
   // --- other inputs ---

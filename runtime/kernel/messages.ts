@@ -247,6 +247,8 @@ export interface QuorumState {
   readonly expectedVotes: number;
   /** For operators: cause, effect, next step. */
   readonly reason: string;
+  /** The reason advises the operator to accept data loss. Absent before the view is established, and up to feature level 5. */
+  readonly advisesRecovery?: boolean;
   /** Absent members of the previous primary view, sorted by id. */
   readonly missing: readonly MissingMember[];
 }

@@ -17,8 +17,12 @@ const OUTLET_AGENTS: ReadonlySet<string> = new Set(
   ].flatMap((line) => line.split(" ").map((name) => `fence_${name}`)),
 );
 
-export const SBD_REFUSAL =
-  'fence_sbd is refused: it reads "off" as soon as its message is on the disk, while the node may still run. Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK';
+export const SBD_ADVICE = {
+  cause: 'fence_sbd is refused: it reads "off" as soon as its message is on the disk, while the node may still run.',
+  fix: "Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK",
+};
+
+export const SBD_REFUSAL = `${SBD_ADVICE.cause} ${SBD_ADVICE.fix}`;
 
 /** The reason why this agent must never be called, if there is one. */
 export function agentRefusal(type: string): string | undefined {

@@ -24,6 +24,7 @@ import { nodeRisks } from "./status/risks.ts";
 import type {
   ClusterStatus,
   Failure,
+  FenceAdvice,
   FencingRecord,
   InFlight,
   NodeStatus,
@@ -56,7 +57,7 @@ export interface StatusExtras {
   readonly plugins?: PluginsStatus;
   readonly problems?: readonly string[];
   /** Why no device can fence a node, by its name. */
-  readonly unfenceable?: ReadonlyMap<string, string>;
+  readonly unfenceable?: ReadonlyMap<string, { readonly text: string; readonly advice: FenceAdvice }>;
   /** When elements of the configuration were last changed, by id. */
   readonly changedAt?: Readonly<Record<string, number>>;
 }
@@ -253,7 +254,7 @@ interface NodeStatusContext {
   readonly coordinator: string | undefined;
   readonly localNode: string | undefined;
   readonly fencing: boolean;
-  readonly unfenceable: ReadonlyMap<string, string> | undefined;
+  readonly unfenceable: StatusExtras["unfenceable"];
 }
 
 function nodeStatuses(
@@ -279,11 +280,14 @@ function nodeStatuses(
     remote.delete(node.name);
     const attributes = Object.fromEntries([...node.attributes].sort(([a], [b]) => (a < b ? -1 : 1)));
     const version = node.nodeState?.attributes[RELEASE];
+    const gap = context.unfenceable?.get(node.name);
     const flags = {
       ...given({
         version,
         leftRunning: node.leftRunning,
-        unfenceable: context.unfenceable?.get(node.name),
+        restartedUnclean: node.restartedUnclean,
+        unfenceable: gap?.text,
+        fenceAdvice: gap?.advice,
         diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
       }),
       standby: isTrue(node.attributes.get("standby")),

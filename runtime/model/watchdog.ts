@@ -25,7 +25,7 @@ export interface WatchdogUse {
   /** The shared SBD disk, if any. */
   readonly disk?: string;
   /** Why this configuration cannot use watchdogs. */
-  readonly objection?: string;
+  readonly objection?: { readonly cause: string; readonly fix: string };
 }
 
 /** True if there is a primitive other than a fence device. */
@@ -48,8 +48,8 @@ const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined =>
   const disk = device && readParameters(device, configuration.input).get("disk");
   const use = { totalMs: watchdogTimeoutMs > 0 ? watchdogTimeoutMs : DEFAULT_MS, ...given({ disk }) };
   if (STOPPING_POLICIES.includes(noQuorumPolicy)) return use;
-  const objection = `Watchdogs fence nobody while no-quorum-policy is ${noQuorumPolicy}, because services then run on without quorum. Set it to stop.`;
-  return { ...use, objection };
+  const cause = `Watchdogs fence nobody while no-quorum-policy is ${noQuorumPolicy}, because services then run on without quorum.`;
+  return { ...use, objection: { cause, fix: "Set it to stop." } };
 });
 
 /** A node's promise that its watchdog resets it within `totalMs`. */

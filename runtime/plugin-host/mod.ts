@@ -1,6 +1,5 @@
 // The plugin host, as a node runs it.
 
-export { BMC_BUSY } from "./calls/bmcs.ts";
 export { recordedResources } from "./calls/started.ts";
 export { reserveSocket } from "./capabilities/network/reserved-sockets.ts";
 export { createPluginHost } from "./host.ts";

@@ -154,8 +154,14 @@ export type DeviceOutcome =
   /** `timing` accompanies "off". Only sent to members of level 5. */
   | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown"; readonly timing?: OffTiming }
   | { readonly outcome: "done" }
-  /** `isPermanent`: a retry is useless. Only sent to members of level 5. */
-  | { readonly outcome: "error"; readonly reason: string; readonly isPermanent?: true }
+  | {
+      readonly outcome: "error";
+      readonly reason: string;
+      /** A retry is useless. Only sent to members of level 5. */
+      readonly isPermanent?: true;
+      /** A reading was skipped for other calls, so the device has not failed. Only sent to members of level 6. */
+      readonly isBusy?: true;
+    }
   /** Timed out or aborted; the effect is unknown. */
   | { readonly outcome: "timeout"; readonly reason: string };
 

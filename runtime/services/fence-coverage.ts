@@ -4,29 +4,30 @@ import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { propertiesIn } from "../model/cib/properties.ts";
-import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../model/fence-agents.ts";
+import { agentRefusal, PLUG_PARAMETERS, plugArgument, SBD_ADVICE } from "../model/fence-agents.ts";
 import { isFenceAgent } from "../model/plugin-kinds.ts";
+import type { FenceAdvice } from "../model/status/schema.ts";
 import type { Steps } from "../model/steps.ts";
 import { promiseByName, WATCHDOG, watchdogUse } from "../model/watchdog.ts";
 import { mayCall } from "./fencer/callers.ts";
 import { type FenceDevice, readDevices, readLevels, readStoppedDevices, serves } from "./fencer/devices.ts";
 import { levelsFor } from "./fencer/fence.ts";
 
-/** Reason and remedy, by node name. */
-type Gaps = ReadonlyMap<string, string>;
+/** By node name. */
+type Gaps = ReadonlyMap<string, FenceGap>;
 
 const known = new WeakMap<Configuration, { readonly nodes: string; readonly gaps: Gaps }>();
 
 /** Empty if fencing is disabled or there is only one node. */
 export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly string[]): Steps<Gaps> {
   const configuration = configurationAt(cib, moment);
-  const gaps = new Map<string, string>();
+  const gaps = new Map<string, FenceGap>();
   if (!propertiesIn(configuration).fencingEnabled || nodes.length < 2) return gaps;
   const before = known.get(configuration);
   if (before?.nodes === nodes.join(" ")) return before.gaps;
   for (const target of nodes) {
     const { gap } = usableLevels(cib, moment, target, nodes);
-    if (gap !== undefined) gaps.set(target, gap.text);
+    if (gap !== undefined) gaps.set(target, gap);
     yield;
   }
   // Rules in the parameters of a device may depend on transient attributes.
@@ -40,6 +41,11 @@ export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly 
 export interface FenceGap {
   readonly code: "no-caller" | "agent-refused" | "watchdog" | "level-incomplete" | "device-stopped" | "not-listed";
   readonly text: string;
+  readonly advice: FenceAdvice;
+}
+
+function gapOf(code: FenceGap["code"], advice: FenceAdvice): FenceGap {
+  return { code, text: `${advice.cause} ${advice.fix}`, advice };
 }
 
 /** The levels with which `callers` can fence the node, in the order of the fencer; or why there is none. */
@@ -51,12 +57,11 @@ export function usableLevels(
 ): { readonly levels: readonly (readonly FenceDevice[])[]; readonly gap?: FenceGap } {
   const obstacle = (device: FenceDevice): FenceGap | undefined => {
     if (!callers.some((name) => mayCall(name, device, target, "off"))) {
-      const text = `No other node may use ${device.id}. Check its location constraints and its pcmk_host_list.`;
-      return { code: "no-caller", text };
+      const fix = "Check its location constraints and its pcmk_host_list.";
+      return gapOf("no-caller", { cause: `No other node may use ${device.id}.`, fix });
     }
-    const isWatchdog = device.type === WATCHDOG;
-    const text = isWatchdog ? watchdogObstacle(cib, moment, target) : agentRefusal(device.type);
-    return text === undefined ? undefined : { code: isWatchdog ? "watchdog" : "agent-refused", text };
+    if (device.type === WATCHDOG) return watchdogGap(cib, moment, target);
+    return agentRefusal(device.type) === undefined ? undefined : gapOf("agent-refused", SBD_ADVICE);
   };
   const all = levelsFor(cib, target, (device) => serves(device, target), moment).map((level) =>
     level.map(({ device }) => device),
@@ -66,25 +71,32 @@ export function usableLevels(
   return levels.length > 0 ? { levels } : { levels, gap: obstacles[0] ?? missingLevel(cib, moment, target) };
 }
 
-function watchdogObstacle(cib: Element, moment: Moment, target: string): string | undefined {
+function watchdogGap(cib: Element, moment: Moment, target: string): FenceGap | undefined {
   const isArmed = promiseByName(cib, target) !== undefined;
-  const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
-  return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
+  const unarmed = { cause: `${target} has no armed watchdog.`, fix: `"systole status" on ${target} says why.` };
+  const advice = watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
+  return advice && gapOf("watchdog", advice);
 }
 
 function missingLevel(cib: Element, moment: Moment, target: string): FenceGap {
   const inLevels = readLevels(cib, target, moment).flatMap(({ devices }) => devices);
   if (inLevels.length > 0) {
-    const incomplete = `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`;
-    return { code: "level-incomplete", text: validateLevel(cib, target, inLevels, moment) ?? incomplete };
+    const cause = `Each fencing level of ${target} has a device that is disabled or missing.`;
+    const incomplete = gapOf("level-incomplete", { cause, fix: "Start the device, or correct the level." });
+    return levelGap(cib, target, inLevels, moment) ?? incomplete;
   }
+
   const stopped = readStoppedDevices(cib, moment).find((device) => serves(device, target))?.id;
   if (stopped !== undefined) {
-    const text = `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
-    return { code: "device-stopped", text };
+    const cause = `Its device ${stopped} is stopped.`;
+    const command = `systole resource start ${stopped}`;
+    const advice = { cause, fix: "Start it.", command };
+    return { code: "device-stopped", text: `${cause} Start it with "${command}".`, advice };
   }
-  const text = `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`;
-  return { code: "not-listed", text };
+
+  const command = "systole fence-device create";
+  const fix = `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "${command}".`;
+  return { code: "not-listed", text: fix, advice: { cause: "No running fence device lists it.", fix, command } };
 }
 
 /** Warnings about fence agents that use one fixed plug for several nodes. */
@@ -109,14 +121,11 @@ export function formatSharedPlug(parameter: string, nodes: string): string {
 }
 
 /** Why a level with these devices cannot fence the node, if so. */
-export function validateLevel(
-  cib: Element,
-  target: string,
-  ids: readonly string[],
-  moment?: Moment,
-): string | undefined {
+export function levelGap(cib: Element, target: string, ids: readonly string[], moment?: Moment): FenceGap | undefined {
   const devices = [...readDevices(cib, moment), ...readStoppedDevices(cib, moment)];
   const id = devices.find((device) => ids.includes(device.id) && !serves(device, target))?.id;
   if (id === undefined) return undefined;
-  return `The pcmk_host_list or pcmk_host_map of ${id} does not name ${target}, so a level with ${id} cannot fence it. Use another device in the level, or list the node there.`;
+
+  const cause = `The pcmk_host_list or pcmk_host_map of ${id} does not name ${target}, so a level with ${id} cannot fence it.`;
+  return gapOf("level-incomplete", { cause, fix: "Use another device in the level, or list the node there." });
 }

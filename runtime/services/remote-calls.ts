@@ -5,6 +5,7 @@
 
 import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
+import { given } from "../kernel/objects.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
 import { FENCING_LEVEL } from "./fencer/types.ts";
 import type { NodeEffect } from "./messages.ts";
@@ -80,13 +81,19 @@ export class RemoteCalls {
   #respond({ from, incarnation, id }: Requester, outcome: DeviceOutcome): void {
     const member = this.#members.get(from);
     if (member?.incarnation !== incarnation && !this.#ignoresIncarnation) return;
-    const understood = (member?.featureLevel ?? 0) >= FENCING_LEVEL ? outcome : beforeLevel5(outcome);
+    const understood = understoodAt(member?.featureLevel ?? 0, outcome);
     this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome: understood } });
   }
 }
 
+/** First feature level that knows `isBusy`. */
+const BUSY_LEVEL = 6;
+
 /** Strips the members that would make an earlier release drop the message. */
-function beforeLevel5(outcome: DeviceOutcome): DeviceOutcome {
-  if (outcome.outcome === "power") return { outcome: "power", power: outcome.power };
-  return outcome.outcome === "error" ? { outcome: "error", reason: outcome.reason } : outcome;
+function understoodAt(featureLevel: number, outcome: DeviceOutcome): DeviceOutcome {
+  if (outcome.outcome === "power" && featureLevel < FENCING_LEVEL) return { outcome: "power", power: outcome.power };
+  if (outcome.outcome !== "error" || featureLevel >= BUSY_LEVEL) return outcome;
+
+  const isPermanent = featureLevel < FENCING_LEVEL ? undefined : outcome.isPermanent;
+  return { outcome: "error", reason: outcome.reason, ...given({ isPermanent }) };
 }

@@ -93,7 +93,6 @@ test("it works with the real agent", async () => {
       join(directory, "state"),
       ...more,
     ]);
-    process.exitCode = undefined;
     return [code, `${out}${err}`];
   };
   const [code, said] = await run("start", "--params", `file=${file}`, "colour=green");

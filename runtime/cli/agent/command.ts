@@ -1,6 +1,7 @@
 // `systole agent …`: runs a resource agent without a cluster, for its author.
 
 import { Argument, type Command, Option } from "commander";
+import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { commandGroup, verb } from "../options.ts";
 import type { RunFlags } from "./run.ts";
@@ -56,7 +57,7 @@ export function agentCommand(io: CliIo): Command {
       )
       .action(async (operation: string, agent: string, options: RunFlags) => {
         const { runAgent } = await import("./run.ts");
-        process.exitCode = await runAgent(io, options, operation, agent);
+        throw new CommandExit(await runAgent(io, options, operation, agent));
       }),
   ]);
 }

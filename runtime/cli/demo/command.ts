@@ -2,6 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from "commander";
 import { given } from "../../kernel/objects.ts";
+import { CommandExit } from "../failure.ts";
 
 const MIN_DETECTION_MS = 100;
 const MAX_DETECTION_MS = 60_000;
@@ -48,14 +49,13 @@ export function demoCommand(): Command {
         const options = given({ detectionTimeoutMs: flags.detectionTimeout });
         if (!flags.once) {
           const { runLive } = await import("./live.ts");
-          process.exitCode = await runLive(options);
-          return;
+          throw new CommandExit(await runLive(options));
         }
         const { runOnce } = await import("./once.ts");
         const write = flags.json ? () => {} : (line: string) => void process.stdout.write(`${line}\n`);
         const result = await runOnce(flags.kill, options, write);
         process.stdout.write(`${JSON.stringify(result)}\n`);
-        process.exitCode = result.ok ? 0 : 1;
+        if (!result.ok) throw new CommandExit(1);
       },
     );
 }

@@ -5,6 +5,7 @@ import { Command, Option } from "commander";
 import { checkBoolean, parseOperation } from "../../client/simulate/simulation.ts";
 import type { OperationSpec } from "../../compat/simulate/inject.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { runBatchCommand } from "./batch.ts";
 import { runSimulation, type SimulateCommandOptions } from "./handlers.ts";
@@ -31,7 +32,7 @@ export function simulateCommand(io: CliIo): Command {
     .argument("[cib]", "a CIB in XML, or what systole report wrote; the same as --xml-file")
     .addHelpText("after", HELP)
     .action(async (file: string | undefined, options: SimulateCommandOptions) => {
-      process.exitCode = await dispatch(io, file === undefined ? options : { xmlFile: file, ...options });
+      throw new CommandExit(await dispatch(io, file === undefined ? options : { xmlFile: file, ...options }));
     });
   addSourceOptions(command);
   addShowOptions(command);

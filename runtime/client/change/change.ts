@@ -199,7 +199,13 @@ export class Change {
       deferred: deferredRestarts(before, after).map(({ text }) => text),
       settled: async (options) => {
         const { awaitGoal } = await import("../wait/await-goal.ts");
-        return awaitGoal(this.#session, { before, after }, this.#spec.goal?.(before) ?? { kind: "settled" }, options);
+        const goal = this.#spec.goal?.(before) ?? { kind: "settled" };
+        return awaitGoal(
+          this.#session,
+          { before, after },
+          { ...goal, ...given({ doneText: options?.doneText }) },
+          options,
+        );
       },
     };
   }

@@ -107,8 +107,8 @@ export interface Applied extends CibPair, Pick<EditPlan, "summary" | "notes">, P
   readonly version: CibVersion;
   readonly warnings: readonly string[];
   /**
-   * Waits until the cluster has carried the change out, and returns a sentence that says so.
+   * Waits until the cluster has carried the change out, and returns a sentence that says so. Where that would be "Done.", `doneText` replaces it.
    * @throws SystoleError `held` if it failed; `still-starting` and the like on timeout or abort
    */
-  settled(options?: WaitOptions): Promise<string>;
+  settled(options?: WaitOptions & { readonly doneText?: string }): Promise<string>;
 }

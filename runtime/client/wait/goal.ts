@@ -27,6 +27,8 @@ export type Goal = (
 ) & {
   /** What holds if the goal is not reached, as a sentence. By default: the change stays in force. */
   readonly otherwise?: string;
+  /** Instead of "Done.", for a goal that has no sentence of its own. */
+  readonly doneText?: string;
 };
 
 /** A difference between the requested state and the real one. */
@@ -114,7 +116,7 @@ export function reachedText(goal: Goal, now: Snapshot): string {
   switch (goal.kind) {
     case "settled":
     case "vacated":
-      return "Done.";
+      return goal.doneText ?? "Done.";
     case "shut-down":
       return `${goal.node} has stopped.`;
     case "running":

@@ -247,7 +247,10 @@ export class Verdict {
         this.#failures.of(id).length > 0 ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
       );
     const details = [...others, ...reasons, otherwiseText(this.#goal)];
-    return { state: "failed", failure: new SystoleError("held", `Failed: ${first}`, { details }) };
+    return {
+      state: "failed",
+      failure: new SystoleError("held", `Failed: ${first}`, { details, data: { problem: first } }),
+    };
   }
 }
 

@@ -10,7 +10,7 @@ import type { Outlet } from "./replication.ts";
 export interface ArbitrationDeps extends BugInjection {
   readonly self: NodeId;
   readonly view: View;
-  readonly outlet: Outlet;
+  readonly outlet: Pick<Outlet, "callArbiter" | "emit">;
   readonly nowMs: () => number;
 }
 
@@ -23,6 +23,9 @@ export interface VoteRequest {
   readonly adopted: number;
   readonly startOverride: boolean;
 }
+
+/** First feature level that accepts `advisesOverride` in a vote. */
+const ADVICE_FEATURE_LEVEL = 6;
 
 export class Arbitration {
   readonly #deps: ArbitrationDeps;
@@ -61,7 +64,10 @@ export class Arbitration {
   get vote(): ArbiterVote | undefined {
     const state = this.#claim?.state;
     if (state === undefined) return undefined;
-    return { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
+
+    const vote = { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
+    const isUnderstood = this.#deps.view.members.every(({ featureLevel }) => featureLevel >= ADVICE_FEATURE_LEVEL);
+    return isUnderstood && "advisesOverride" in state ? { ...vote, advisesOverride: true } : vote;
   }
 
   get worthWaiting(): boolean {

@@ -11,6 +11,7 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
 import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
+import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
@@ -200,12 +201,16 @@ export class Formation {
   }
 
   /** The current reason why the established view is not primary, if it is not. */
-  get obstacle(): string | undefined {
+  get obstacle(): QuorumReason | undefined {
     const accepted = this.#accepted;
     if (accepted === undefined || this.#establishedNumber !== 0) return undefined;
     const { fenced, startOverride } = this.#deps.carried;
-    const verdict = this.#evaluateQuorum(accepted.log.document, { ...accepted.offer, fenced, startOverride });
-    return verdict.primary ? undefined : verdict.reason;
+    const { primary, reason, advisesRecovery } = this.#evaluateQuorum(accepted.log.document, {
+      ...accepted.offer,
+      fenced,
+      startOverride,
+    });
+    return primary ? undefined : { reason, advisesRecovery };
   }
 
   #catchUp(offer: Offer): void {

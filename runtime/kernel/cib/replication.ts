@@ -20,7 +20,7 @@ import type {
   LogEntry,
 } from "../messages.ts";
 import { given } from "../objects.ts";
-import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
+import { type QuorumReason, withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { type Append, AppendBatcher } from "./batcher.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
@@ -97,7 +97,7 @@ export class Replication {
   committedSequence = 0;
   #deps: ReplicationDeps;
   #primaryNumber = 0;
-  #notPrimaryReason = "";
+  #obstacle: QuorumReason = { reason: "", advisesRecovery: false };
   #head: Element;
   #index: number;
   #sequence = 0;
@@ -130,15 +130,15 @@ export class Replication {
   }
 
   /** Called when the view is established or becomes primary. `tree` has the matching root attributes. */
-  establish(primaryNumber: number, reason: string, tree: Element): void {
+  establish(primaryNumber: number, obstacle: QuorumReason, tree: Element): void {
     this.#primaryNumber = primaryNumber;
-    this.#notPrimaryReason = reason;
+    this.#obstacle = obstacle;
     this.#head = tree;
     this.#publish(tree);
   }
 
-  stillNotPrimary(reason: string): void {
-    this.#notPrimaryReason = reason;
+  stillNotPrimary(obstacle: QuorumReason): void {
+    this.#obstacle = obstacle;
   }
 
   get head(): Element {
@@ -211,7 +211,7 @@ export class Replication {
     const { log, recentStatus } = this.#deps;
     const done = isBugInjected(this.#deps, "client-table-lost") ? undefined : log.recent.get(request.id);
     if (done !== undefined && this.#primaryNumber === 0) {
-      const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#notPrimaryReason}`;
+      const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#obstacle.reason}`;
       this.#respond(from, request.id, { outcome: "unknown", reason });
       return true;
     }
@@ -232,7 +232,7 @@ export class Replication {
     | ConfigurationProblem {
     if (this.#primaryNumber === 0 && request.edits.some((edit) => !isStatusEdit(edit))) {
       // Refused even as a no-op, because the local configuration may be uncommitted.
-      const reason = withoutRecoveryAtStart(this.#notPrimaryReason, this.#deps.view);
+      const reason = withoutRecoveryAtStart(this.#obstacle, this.#deps.view);
       return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
     }
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {

@@ -31,7 +31,7 @@ export interface ClaimDeps extends Omit<Half, "override"> {
 export type ClaimState =
   | { readonly state: "asking"; readonly text: string }
   | { readonly state: "granted"; readonly number: number; readonly text: string }
-  | { readonly state: "refused" | "unreachable"; readonly text: string };
+  | { readonly state: "refused" | "unreachable"; readonly text: string; readonly advisesOverride?: true };
 
 export class ArbiterClaim {
   state: ClaimState = { state: "asking", text: "The arbiter has been asked and has not answered yet." };
@@ -130,6 +130,8 @@ export class ArbiterClaim {
     const verdict = evaluateLineage(held, { ...this.#deps, override: this.#override });
     if (!verdict.granted) {
       this.#pause("refused", verdict.reason, REFUSED_RETRY_MS, nowMs);
+      if (verdict.code === "others-went-on")
+        this.state = { state: "refused", text: verdict.reason, advisesOverride: true };
       return;
     }
     const { members, name } = this.#deps;

@@ -4,7 +4,7 @@
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
-import type { QuorumNode, VoterState } from "./types.ts";
+import type { QuorumNode, QuorumVerdict, VoterState } from "./types.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
@@ -86,14 +86,12 @@ export function formatRecoverySteps(recovery: Recovery | undefined): string {
     : ` If lost for good: 1. ${confirm}. 2. ${accept.charAt(0).toUpperCase()}${accept.slice(1)}.`;
 }
 
-/** True if the reason advises recovery although the cluster may only be starting. */
-export function advisesRecoveryAtStart(reason: string, view: View): boolean {
-  return !hasRunningMember(view) && reason.includes(START_OVERRIDE_COMMAND);
-}
+/** Why a view is not primary. */
+export type QuorumReason = Pick<QuorumVerdict, "reason" | "advisesRecovery">;
 
-/** For refusals. Only the status knows how long the wait has lasted. */
-export function withoutRecoveryAtStart(reason: string, view: View): string {
-  if (!advisesRecoveryAtStart(reason, view)) return reason;
+/** For refusals: a cluster that may only be starting needs no recovery, and only the status knows how long the wait has lasted. */
+export function withoutRecoveryAtStart({ reason, advisesRecovery }: QuorumReason, view: View): string {
+  if (!advisesRecovery || hasRunningMember(view)) return reason;
   return 'The cluster has not started yet. "systole status" says what it is waiting for.';
 }
 

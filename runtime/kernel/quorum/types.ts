@@ -39,6 +39,8 @@ export interface ArbiterVote {
   /** The primary number that has the vote; 0 if it was not granted. */
   readonly number: number;
   readonly text: string;
+  /** The text advises the operator's override. Only if all members have feature level 6. */
+  readonly advisesOverride?: true;
 }
 
 /** The quorum-relevant part of a member's `state` message. */
@@ -79,6 +81,8 @@ export interface QuorumVerdict {
   readonly arbiter: "none" | "wanted" | "granted";
   /** For operators: cause, effect, next step. */
   readonly reason: string;
+  /** The reason advises the operator to accept data loss. */
+  readonly advisesRecovery: boolean;
   /** Sorted by id. */
   readonly missing: readonly MissingMember[];
 }

@@ -49,9 +49,15 @@ export function evaluateQuorum(
   const blocking = missing.filter((member) => member.account === "unaccounted");
   const quorate = obstacle === undefined && !refused;
   const primary = quorate && blocking.length === 0;
-  const reason =
-    (unstarted === undefined ? undefined : firstStartReason(config, view, states)) ??
-    reasonFor({ obstacle, recovery, byOverride, isWhole }, primary, config, count, missing, arbiter);
+
+  const firstStart = unstarted === undefined ? undefined : firstStartReason(config, view, states);
+  // Such an obstacle names the override itself, so the steps of a recovery are not appended.
+  const namesOverride =
+    unstarted === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
+  const steps = namesOverride ? "" : formatRecoverySteps(recovery);
+  const found = { obstacle: obstacle && `${obstacle}${steps}`, recovery, byOverride, isWhole };
+  const reason = firstStart ?? reasonFor(found, primary, config, count, missing, arbiter);
+  const isAdvised = namesOverride || recovery?.lossAccepted === false;
   return {
     quorate,
     primary,
@@ -60,6 +66,7 @@ export function evaluateQuorum(
     quorumVotes: count.quorumVotes,
     arbiter,
     reason: obstacle === undefined && refused ? refusedReason(count) : reason,
+    advisesRecovery: obstacle !== undefined && firstStart === undefined && isAdvised,
     missing,
   };
 }
@@ -87,9 +94,7 @@ function reasonFor(
   arbiter: QuorumVerdict["arbiter"],
 ): string {
   const { obstacle, recovery, byOverride, isWhole } = found;
-  // The arbiter's message may already name the recovery command.
-  if (obstacle !== undefined)
-    return obstacle.includes(START_OVERRIDE_COMMAND) ? obstacle : `${obstacle}${formatRecoverySteps(recovery)}`;
+  if (obstacle !== undefined) return obstacle;
   if (!primary) {
     return blockedReason(
       config,

@@ -15,7 +15,7 @@ import {
   advisedId,
   type DefaultTimeout,
   defaultTimeouts,
-  shortDefaultNotes,
+  shortDefaultCautions,
   underDefaults,
 } from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert.ts";
@@ -243,5 +243,9 @@ export function shortDefaultWarnings(cib: Element, agents: Agents): string[] {
     return [withChildren(primitive, [element("operations", {}, operations)])];
   });
   const defaults = defaultTimeouts(childNamed(cib, "configuration"));
-  return shortDefaultNotes(primitives, defaults, 'write timeouts: { stop: "DURATION" } in the options of its resource');
+  return shortDefaultCautions(
+    primitives,
+    defaults,
+    'write timeouts: { stop: "DURATION" } in the options of its resource',
+  );
 }

@@ -64,7 +64,7 @@ export function underDefaults(operation: Element, agent: Attributes, defaults: D
 const MAX_NAMED = 5;
 
 /** Warns if the default timeout is shorter than an agent advises. */
-export function shortDefaultNotes(
+export function shortDefaultCautions(
   primitives: readonly Element[],
   defaults: DefaultTimeout,
   remedy = 'systole resource update ID --op "stop timeout=DURATION"',
@@ -85,7 +85,7 @@ export function shortDefaultNotes(
 }
 
 /** Updates all advised timeouts to match the CIB's op_defaults. */
-export function followDefaultsEdits(cib: Element): { readonly edits: CibEdit[]; readonly notes: string[] } {
+export function followDefaultsEdits(cib: Element): { readonly edits: CibEdit[]; readonly cautions: string[] } {
   const defaults = defaultTimeouts(childNamed(cib, "configuration"));
   const places = [...resourcePlaces(cib).values()].filter(({ element }) => element.name === "primitive");
   const edits = places.flatMap(({ element: primitive, path }) =>
@@ -99,5 +99,5 @@ export function followDefaultsEdits(cib: Element): { readonly edits: CibEdit[]; 
     ),
   );
   const primitives = places.map(({ element }) => element);
-  return { edits, notes: shortDefaultNotes(primitives, defaults) };
+  return { edits, cautions: shortDefaultCautions(primitives, defaults) };
 }

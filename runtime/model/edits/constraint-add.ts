@@ -20,6 +20,7 @@ import {
   type Refused,
   resourcePlaces,
   stepTo,
+  withCautions,
 } from "./plan.ts";
 import { tagsOf } from "./tag.ts";
 
@@ -76,10 +77,14 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const refusal = checkNewConstraint(cib, named);
   if (refusal !== undefined) return refusal;
   const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
-  const notes = [...cloneNotes(cib, tokens, created), ...unknownNodeWarnings(cib, created)];
-  if (old === undefined) return plan([put], `Added: ${text} (${id}).`, notes);
+  const notes = cloneNotes(cib, tokens, created);
+  const cautions = unknownNodeWarnings(cib, created);
+  if (old === undefined) return withCautions(plan([put], `Added: ${text} (${id}).`, notes), cautions);
   const edits = isSame ? [put] : [{ edit: "delete", path: [...CONSTRAINTS, stepTo(old)] } as const, put];
-  return plan(edits, `Added: ${text} (${id}).`, [...notes, `It replaces: ${constraintText(old)}.`]);
+  return withCautions(
+    plan(edits, `Added: ${text} (${id}).`, [...notes, `It replaces: ${constraintText(old)}.`]),
+    cautions,
+  );
 }
 
 function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {

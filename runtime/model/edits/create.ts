@@ -10,7 +10,7 @@ import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { WATCHDOG } from "../watchdog.ts";
-import { advisedId, defaultTimeouts, shortDefaultNotes, underDefaults } from "./advised-timeouts.ts";
+import { advisedId, defaultTimeouts, shortDefaultCautions, underDefaults } from "./advised-timeouts.ts";
 import type { OperationSpec } from "./operation-syntax.ts";
 import { changeOperations, MONITOR_TIMEOUT } from "./operations.ts";
 import { refusedOption } from "./options.ts";
@@ -23,6 +23,7 @@ import {
   putConstraint,
   type Refused,
   resourcePlaces,
+  withCautions,
 } from "./plan.ts";
 
 type Pair = readonly [name: string, value: string];
@@ -82,12 +83,8 @@ export function createEdits(cib: Element, request: NewResource): EditResult {
   const bound = locationEdits(cib, placed.whole, request, fresh);
   if ("refused" in bound) return bound;
   const summary = `"${id}" (${agentOf({ config: primitive })}) is added${placed.where}.`;
-  return plan([...placed.edits, ...bound.edits], summary, [
-    ...placed.notes,
-    ...bound.notes,
-    ...changed.notes,
-    ...shortDefaultNotes([primitive], defaults),
-  ]);
+  const created = plan([...placed.edits, ...bound.edits], summary, [...placed.notes, ...bound.notes]);
+  return withCautions(created, [...changed.cautions, ...shortDefaultCautions([primitive], defaults)]);
 }
 
 /** The error if `id` is invalid or taken. */

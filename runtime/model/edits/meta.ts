@@ -8,7 +8,7 @@ import { didYouMean } from "../nearest.ts";
 import { OPERATION_META, RESOURCE_META } from "../validate/options.ts";
 import { followDefaultsEdits } from "./advised-timeouts.ts";
 import { deleteOption, type OptionTarget, readOption, readOptions, refusedOption, setOption } from "./options.ts";
-import { type EditResult, findResource, plan, type ResourcePlace } from "./plan.ts";
+import { type EditResult, findResource, plan, type ResourcePlace, withCautions } from "./plan.ts";
 
 export type DefaultsOf = "resources" | "operations";
 
@@ -77,7 +77,7 @@ export function defaultEdits(
   const changed = applyEdits(cib, created.edits);
   if (!changed.ok) return { refused: changed.reason, code: changed.code };
   const advised = followDefaultsEdits(changed.cib);
-  return plan([...created.edits, ...advised.edits], created.summary, [...created.notes, ...advised.notes]);
+  return withCautions({ ...created, edits: [...created.edits, ...advised.edits] }, advised.cautions);
 }
 
 function defaultOptionEdits(

@@ -62,7 +62,7 @@ export function changeOperations(
   before: readonly Element[],
   { remove = [], set = [], add = [] }: OperationChanges,
   owner: OperationOwner,
-): { readonly operations: readonly Element[]; readonly notes: readonly string[] } | Refused {
+): { readonly operations: readonly Element[]; readonly cautions: readonly string[] } | Refused {
   const editor = new Editor(before, owner);
   // A spec without a role applies to the monitors that no other spec matched.
   const ordered = [...set].sort((a, b) => Number("role" in b.options) - Number("role" in a.options));
@@ -80,7 +80,7 @@ export function changeOperations(
   return (
     refusal ?? {
       operations,
-      notes: [
+      cautions: [
         ...[...set, ...add].flatMap((spec) => warningsAbout(spec, owner)),
         ...(remove.some(({ name }) => name === "stop") ? [STOP_REMOVED] : []),
       ],

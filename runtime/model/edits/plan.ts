@@ -16,6 +16,8 @@ export interface EditPlan {
   readonly summary: string;
   /** Side effects and remaining obstacles. */
   readonly notes: readonly string[];
+  /** Those of the notes that warn of a risk. The others report what was done, so a preview leaves them out. */
+  readonly cautions?: readonly string[];
 }
 
 export interface Refused {
@@ -28,6 +30,19 @@ export type EditResult = EditPlan | Refused;
 
 export function plan(edits: readonly CibEdit[], summary: string, notes: readonly string[] = []): EditPlan {
   return { edits, summary, notes };
+}
+
+/** One plan that carries out the parts in order. */
+export function joinPlans(parts: readonly EditPlan[], summary: string): EditPlan {
+  const edits = parts.flatMap((part) => part.edits);
+  const notes = [...new Set(parts.flatMap((part) => part.notes))];
+  const cautions = [...new Set(parts.flatMap((part) => part.cautions ?? []))];
+  return { edits, summary, notes, ...(cautions.length > 0 && { cautions }) };
+}
+
+/** Appends notes that warn of a risk. */
+export function withCautions(base: EditPlan, cautions: readonly string[]): EditPlan {
+  return joinPlans([base, { edits: [], summary: "", notes: cautions, cautions }], base.summary);
 }
 
 export interface ResourcePlace {

@@ -2,10 +2,17 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
-import { type EditResult, findAnyNode, findResource, plan, type Refused, resourcePlaces } from "./plan.ts";
+import {
+  type EditPlan,
+  type EditResult,
+  findAnyNode,
+  findResource,
+  joinPlans,
+  type Refused,
+  resourcePlaces,
+} from "./plan.ts";
 import { findTag } from "./tag.ts";
 
 /** All given conditions must match. */
@@ -78,9 +85,7 @@ export function editEach(
   if ("refused" in ids) return ids;
   const [only = ""] = ids;
   if (ids.length === 1) return make(cib, only);
-  const edits: CibEdit[] = [];
-  const summaries: string[] = [];
-  const notes = new Set<string>();
+  const parts: EditPlan[] = [];
   let now = cib;
   const left = [...ids];
   let postponed = 0;
@@ -96,9 +101,7 @@ export function editEach(
     const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
-    edits.push(...created.edits);
-    summaries.push(created.summary);
-    for (const note of created.notes) notes.add(note);
+    parts.push(created);
   }
-  return plan(edits, summaries.join("\n"), [...notes]);
+  return joinPlans(parts, parts.map(({ summary }) => summary).join("\n"));
 }

@@ -18,7 +18,18 @@ import { defaultTimeouts } from "./advised-timeouts.ts";
 import { metaEdits, metaTarget } from "./meta.ts";
 import { changeOperations, type OperationChanges, operationText } from "./operations.ts";
 import { deleteOption, type OptionTarget, readOption, readOptions, setOption } from "./options.ts";
-import { type EditResult, findResource, idMaker, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
+import {
+  type EditPlan,
+  type EditResult,
+  findResource,
+  idMaker,
+  joinPlans,
+  plan,
+  type Refused,
+  type ResourcePlace,
+  stepTo,
+  withCautions,
+} from "./plan.ts";
 
 type Pair = readonly [name: string, value: string];
 
@@ -42,9 +53,7 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
     ...(meta.length === 0 ? [] : [(now: Element) => metaEdits(now, id, meta, anyName)]),
     ...(hasOperations ? [(now: Element) => operationEdits(now, id, update)] : []),
   ];
-  const edits: CibEdit[] = [];
-  const done: string[] = [];
-  const notes: string[] = [];
+  const parts: EditPlan[] = [];
   let now = cib;
   for (const step of steps) {
     const created = step(now);
@@ -52,11 +61,11 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
     const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
-    edits.push(...created.edits);
-    notes.push(...created.notes);
-    if (created.edits.length > 0) done.push(created.summary);
+    parts.push(created);
   }
-  return edits.length === 0 ? plan([], `"${id}" already has these settings.`) : plan(edits, done.join(" "), notes);
+
+  const done = parts.filter(({ edits }) => edits.length > 0).map(({ summary }) => summary);
+  return done.length === 0 ? plan([], `"${id}" already has these settings.`) : joinPlans(parts, done.join(" "));
 }
 
 /** Resolves a primitive by its own id, or by that of its clone. */
@@ -132,10 +141,8 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
   ].join(" ");
   const isUnmonitored = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
   const notes = isUnmonitored ? [`"${own}" has no monitor any more: its failures will not be detected.`] : [];
-  return plan([{ edit: "put", parent: path, element: withChildren(section, after) }], summary, [
-    ...notes,
-    ...changed.notes,
-  ]);
+  const edits: CibEdit[] = [{ edit: "put", parent: path, element: withChildren(section, after) }];
+  return withCautions(plan(edits, summary, notes), changed.cautions);
 }
 
 function isMonitor({ attributes }: Element): boolean {

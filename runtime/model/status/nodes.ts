@@ -12,11 +12,9 @@ import type { NodeState, NodeStatus } from "./schema.ts";
 /** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
 
-export const RESTARTED_UNCLEAN = "it has restarted after a failure, and has to be fenced before it can take part";
-
 /** The node is lost, or is a member again without having been fenced. */
-export function needsFence({ state, reason }: Pick<NodeStatus, "state" | "reason">): boolean {
-  return state === "unclean" || reason === RESTARTED_UNCLEAN;
+export function needsFence({ state, restartedUnclean }: Pick<NodeStatus, "state" | "restartedUnclean">): boolean {
+  return state === "unclean" || restartedUnclean === true;
 }
 
 /** A node's state, before its resources are considered. */
@@ -29,6 +27,7 @@ export interface NodeFacts {
   readonly attributes: ReadonlyMap<string, string>;
   readonly state: NodeState;
   readonly reason?: string;
+  readonly restartedUnclean?: true;
   readonly leftRunning?: NonNullable<NodeStatus["leftRunning"]>;
 }
 
@@ -98,6 +97,7 @@ function holds(text: string | undefined): boolean {
 interface DerivedState {
   readonly state: NodeState;
   readonly reason?: string;
+  readonly restartedUnclean?: true;
 }
 
 function deriveState(
@@ -113,7 +113,10 @@ function deriveState(
   if (member !== undefined) {
     if (written.state === "online" || written.state === "shutting-down") return written;
     const hasRestarted = Number(nodeState?.attributes["systole-incarnation"]) < member.incarnation;
-    if (written.state === "unclean" && hasRestarted) return { state: "pending", reason: RESTARTED_UNCLEAN };
+    if (written.state === "unclean" && hasRestarted) {
+      const reason = "it has restarted after a failure, and has to be fenced before it can take part";
+      return { state: "pending", reason, restartedUnclean: true };
+    }
     return { state: "pending", reason: "it is a member, but does not take part yet" };
   }
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;

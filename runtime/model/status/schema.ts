@@ -12,12 +12,25 @@ const NodeStateSchema = Type.Union([
 ]);
 export type NodeState = Static<typeof NodeStateSchema>;
 
+const FenceAdviceSchema = Type.Object(
+  {
+    cause: Type.String(),
+    fix: Type.String(),
+    command: Type.Optional(Type.String({ description: "The command that carries out the fix." })),
+  },
+  { description: "Present with `unfenceable`: the same in parts." },
+);
+export type FenceAdvice = Static<typeof FenceAdviceSchema>;
+
 const NodeStatusSchema = Type.Object({
   id: Type.String({ description: "Id of the <node> element; a number in Systole's own clusters." }),
   name: Type.String(),
   kind: Type.Union([Type.Literal("member"), Type.Literal("remote"), Type.Literal("guest"), Type.Literal("ping")]),
   state: NodeStateSchema,
   reason: Type.Optional(Type.String({ description: "An explanation, if the state is neither online nor offline." })),
+  restartedUnclean: Type.Optional(
+    Type.Literal(true, { description: "It is pending, because it was not fenced after a failure." }),
+  ),
   leftRunning: Type.Optional(
     Type.Object(
       {
@@ -36,6 +49,7 @@ const NodeStatusSchema = Type.Object({
   running: Type.Integer({ description: "Number of resource instances active there." }),
   version: Type.Optional(Type.String({ description: "The release of Systole that it runs, or ran last." })),
   unfenceable: Type.Optional(Type.String({ description: "Present when no device can fence it: why, and what to do." })),
+  fenceAdvice: Type.Optional(FenceAdviceSchema),
   diskFreeBelowMiB: Type.Optional(
     Type.Integer({ description: "Present when its state disk is nearly full: less than this is free." }),
   ),

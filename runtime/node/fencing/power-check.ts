@@ -9,7 +9,6 @@ import { runClock } from "../../os/clock.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
-import { BMC_BUSY } from "../../plugin-host/mod.ts";
 import { NO_TIME, POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
@@ -81,7 +80,7 @@ export class PowerCheck {
       const machine = await this.#identify(device, node, leftMs - tookMs);
       return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
     }
-    if (outcome.outcome === "error" && outcome.reason === BMC_BUSY) return { ...about, problem: NO_TIME, tookMs };
+    if (outcome.outcome === "error" && outcome.isBusy) return { ...about, problem: NO_TIME, tookMs };
     const problem =
       "reason" in outcome ? oneLine(outcome.reason, MAX_PROBLEM_CHARACTERS) : "It reported no power state.";
     return { ...about, problem, tookMs };

@@ -4,7 +4,7 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { addLevelEdits, refusedDevice, removeLevelEdits } from "../../model/edits/fence-level.ts";
 import { type EditResult, freshId, plan, stepTo } from "../../model/edits/plan.ts";
-import { validateLevel } from "../../services/fence-coverage.ts";
+import { levelGap } from "../../services/fence-coverage.ts";
 
 const TOPOLOGY = [{ name: "configuration" }, { name: "fencing-topology" }];
 
@@ -24,7 +24,7 @@ function findLevel(cib: Element, wanted: Readonly<Record<string, string>>): Elem
 export function registerLevel(cib: Element, target: string, index: string, ids: readonly string[]): EditResult {
   const selector = selectorOf(target);
   if (selector === undefined) {
-    const problem = validateLevel(cib, target, ids);
+    const problem = levelGap(cib, target, ids)?.text;
     return problem === undefined ? addLevelEdits(cib, target, index, ids) : { refused: problem, code: "level" };
   }
   const refusal = ids.map((id) => refusedDevice(cib, id)).find((one) => one !== undefined);

@@ -11,9 +11,6 @@ import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
 import type { CallPlan } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
 
-/** The reason for a skipped reading. It is not a failure of the device. */
-export const BMC_BUSY = "It was not read: the device is busy with other calls. Ask again.";
-
 /** Names of the address among the parameters of fence agents, the current one first. */
 const AGENT_ADDRESS = ["ip", "ipaddr"];
 
@@ -45,7 +42,8 @@ function urgencyOf({ verb, want, isMonitor }: DeviceCall): Urgency {
 
 /** A skipped monitor counts as passed: a device that had failed would not be monitored. */
 function skipped({ verb }: DeviceCall): DeviceOutcome {
-  return verb === "check" ? { outcome: "done" } : { outcome: "error", reason: BMC_BUSY };
+  if (verb === "check") return { outcome: "done" };
+  return { outcome: "error", reason: "It was not read: the device is busy with other calls. Ask again.", isBusy: true };
 }
 
 export class Bmcs {

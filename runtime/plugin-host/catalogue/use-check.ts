@@ -147,8 +147,8 @@ async function checkPrimitive(
 }
 
 function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {
-  const nameProblem = watchdogUse(cib, momentNow())?.objection;
-  if (nameProblem !== undefined) problems.add("warning", "watchdog-unusable", place, nameProblem);
+  const objection = watchdogUse(cib, momentNow())?.objection;
+  if (objection) problems.add("warning", "watchdog-unusable", place, `${objection.cause} ${objection.fix}`);
   for (const set of childrenNamed(element, "instance_attributes")) {
     for (const { attributes } of childrenNamed(set, "nvpair")) {
       const { name = "", id } = attributes;

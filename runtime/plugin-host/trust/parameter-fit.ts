@@ -1,7 +1,6 @@
 // Checks that a plugin version accepts all parameters in use. A monitor cannot show that, because running resources are monitored and stopped with only the
 // valid parameters, and a stop that lacks one may fail and get the node fenced.
 
-import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { readSets } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -73,6 +72,6 @@ export async function parameterMismatch(
     return undefined;
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    return error.message.replace(PLUGIN_ERRORS[error.code], "").trimEnd();
+    return error.problem;
   }
 }

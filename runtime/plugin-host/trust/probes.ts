@@ -11,7 +11,7 @@ import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome } from "../../s
 import { canFence, deviceOn, readDevices, targetName } from "../../services/fencer/devices.ts";
 import { setBounded } from "../bounded-map.ts";
 import { AgentCalls } from "../calls/agents.ts";
-import { BMC_BUSY, type Bmcs } from "../calls/bmcs.ts";
+import type { Bmcs } from "../calls/bmcs.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { PREFIX, planDeviceCall } from "../calls/devices.ts";
 import type { InstanceDeps } from "../calls/instance.ts";
@@ -237,7 +237,7 @@ function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolea
 
 function observationOf(outcome: AgentOutcome | DeviceOutcome): Observation {
   const reason = "reason" in outcome && outcome.reason !== undefined ? { reason: outcome.reason } : {};
-  if (reason.reason === BMC_BUSY) return { result: BUSY };
+  if ("isBusy" in outcome) return { result: BUSY };
   if (outcome.outcome === "state") return { result: outcome.state, ...reason };
   if (outcome.outcome === "power") return { result: outcome.power };
   return { result: outcome.outcome === "done" ? "answers" : outcome.outcome, ...reason };

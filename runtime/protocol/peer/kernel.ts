@@ -190,6 +190,7 @@ export const quorumStateSchema = Type.Object(
     votes: count,
     expectedVotes: count,
     reason: text,
+    advisesRecovery: Type.Optional(Type.Boolean()),
     missing: Type.Array(missingSchema, { maxItems: MESSAGE_LIMITS.departures }),
   },
   closed,
@@ -282,7 +283,9 @@ export const kernelMessageSchemas = [
       primaryNumber: count,
       fenced: nodeIncarnations,
       startOverride: Type.Boolean(),
-      arbiter: Type.Optional(Type.Object({ register: id, number: count, text }, closed)),
+      arbiter: Type.Optional(
+        Type.Object({ register: id, number: count, text, advisesOverride: Type.Optional(Type.Literal(true)) }, closed),
+      ),
       log: Type.Optional(differenceSchema),
       status: Type.Optional(elementSchema),
       version: versionSchema,

@@ -96,7 +96,15 @@ const deviceOutcomeSchema = Type.Union([
     closed,
   ),
   Type.Object({ outcome: Type.Literal("done") }, closed),
-  Type.Object({ outcome: Type.Literal("error"), reason: text, isPermanent: Type.Optional(Type.Literal(true)) }, closed),
+  Type.Object(
+    {
+      outcome: Type.Literal("error"),
+      reason: text,
+      isPermanent: Type.Optional(Type.Literal(true)),
+      isBusy: Type.Optional(Type.Literal(true)),
+    },
+    closed,
+  ),
   Type.Object({ outcome: Type.Literal("timeout"), reason: text }, closed),
 ]);
 

@@ -96,7 +96,8 @@ export class OwnWatchdog {
 
   /** Why this node cannot be fenced by its watchdog, if so. */
   get problem(): string | undefined {
-    if (this.#use?.objection !== undefined) return this.#use.objection;
+    const objection = this.#use?.objection;
+    if (objection !== undefined) return `${objection.cause} ${objection.fix}`;
     if (this.#device !== undefined && "problem" in this.#device) return this.#device.problem;
     const { twoNode, deviceVotes, acceptLoss } = effectiveQuorum(
       this.#config.quorum(this.#cib),

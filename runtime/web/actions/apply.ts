@@ -37,10 +37,9 @@ export async function applyAction(
     const applied = await (await changeOf(cluster, action)).applyApproved(approval, options);
     isCommitted = true;
     options.onProgress?.({ kind: "waiting", text: "The change is committed. Waiting for the cluster." });
-    const text = await applied.settled(options);
     // The summary of an undo quotes an earlier reason, with secrets that are no longer known.
-    const summary = action.action === "undo" ? `Change ${action.number} is undone.` : applied.summary;
-    return { state: "done", text: text.replace(/^Done\./, () => summary), details: [] };
+    const doneText = action.action === "undo" ? `Change ${action.number} is undone.` : applied.summary;
+    return { state: "done", text: await applied.settled({ ...options, doneText }), details: [] };
   } catch (error) {
     return outcomeOf(error, isCommitted);
   }
@@ -84,8 +83,10 @@ async function awaitStarts({ connection }: Cluster, resources: string[], options
 
 function outcomeOf(error: unknown, isCommitted: boolean): Outcome {
   if (!(error instanceof SystoleError)) return { state: "unknown", code: "bug", text: errorText(error), details: [] };
-  const { code, category, message: text, details } = error;
-  if (FAILED.has(code)) return { state: "failed", code, text: text.replace(/^Failed: /, ""), details };
+  const { code, category, message: text, details, data } = error;
+  // The page has a heading that says "failed".
+  const problem = typeof data["problem"] === "string" ? data["problem"] : text;
+  if (FAILED.has(code)) return { state: "failed", code, text: problem, details };
   const isUndecided = UNDECIDED.has(code) || (category === "unavailable" && code !== "veto-unknown");
   if (isCommitted || isUndecided) return { state: "unknown", code, text, details };
   return { state: code === "stale" ? "stale" : "refused", code, text, details };

@@ -84,7 +84,6 @@ test("a breakpoint in the author's file holds a call for any time", async (t) =>
   await wait(LONGER_THAN_ANY_LIMIT_MS);
   await inspector.ask("Debugger.resume");
   const { code, out, err } = await ran;
-  process.exitCode = undefined;
   assert.match(out, /\n {2}stopped\nmonitor: not running \(exit code 7\)\n$/, err);
   assert.equal(code, 7);
   assert.match(err, /the agent runs without bubblewrap/);
@@ -92,7 +91,6 @@ test("a breakpoint in the author's file holds a call for any time", async (t) =>
 
 test("a node cannot enable the debugger", async () => {
   const { code, err } = await systole(["node", "--inspect", "node.json"]);
-  process.exitCode = undefined;
   assert.notEqual(code, 0);
   assert.match(err, /Unknown option "--inspect"/);
   const request = {

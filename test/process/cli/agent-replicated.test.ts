@@ -29,7 +29,6 @@ export default defineResourceAgent({
 
 async function run(verb: string, ...words: string[]): Promise<string> {
   const { code, out, err } = await systole(["agent", "run", verb, file, "--state", join(directory, "state"), ...words]);
-  process.exitCode = undefined;
   return `${code} ${out}${err}`;
 }
 

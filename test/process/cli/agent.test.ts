@@ -39,7 +39,6 @@ export default defineResourceAgent({
 /** Returns the exit code and all output. */
 async function run(commandLine: string): Promise<[number, string]> {
   const { code, out, err } = await systole(["agent", "run", ...commandLine.split(" ")]);
-  process.exitCode = undefined;
   return [code, `${out}${err}`];
 }
 

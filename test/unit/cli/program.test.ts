@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "commander";
-import { createProgram, outline } from "../../../runtime/cli/program.ts";
+import { createProgram, outline, runCli } from "../../../runtime/cli/program.ts";
 import { commandAt } from "../../../runtime/cli/suggestions.ts";
 import { SILENT } from "../../docs/commands-page.ts";
 
@@ -19,4 +19,14 @@ test("a command that is loaded alone is the same as in the whole program", async
     const alone = commandAt(await outline(SILENT, command.name()), [command.name()]);
     assert.equal(alone?.helpInformation(), command.helpInformation());
   }
+});
+
+test("a command's exit code does not depend on that of the process, which a failed test sets", async (t) => {
+  const before = process.exitCode;
+  t.after(() => {
+    process.exitCode = before;
+  });
+
+  process.exitCode = 1;
+  assert.equal(await runCli(["completion", "bash"], SILENT), 0);
 });

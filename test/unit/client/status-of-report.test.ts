@@ -93,8 +93,9 @@ test("advice is shown, and is no problem", () => {
 });
 
 test("the disaster recovery steps are shown only after a long wait, or on request", () => {
-  const reason = `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.`;
-  const text = (epochMs: number, seniority: number, isFull = false): string => {
+  const released = { reason: `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.` };
+  const reworded = { reason: "No quorum. Consider accept-loss.", advisesRecovery: true };
+  const text = (epochMs: number, seniority: number, isFull = false, why: typeof released = reworded): string => {
     const members = [{ id: 1, incarnation: 1, featureLevel: 5, primaryNumber: 3, seniority }];
     const status = statusOfReport({
       ...report({ confinement: "sandboxed", held: "", used: [] }),
@@ -110,15 +111,16 @@ test("the disaster recovery steps are shown only after a long wait, or on reques
         primaryNumber: 0,
         votes: 1,
         expectedVotes: 2,
-        reason,
+        ...why,
       },
     });
-    assert.equal(status.quorum.reason, reason);
+    assert.equal(status.quorum.reason, why.reason);
     const lines = renderStatus(status, { width: 200, colour: false, unicode: false }, isFull);
     return [...lines, ...(isFull ? [] : findingsOf(status).map((finding) => finding.text))].join("\n");
   };
   assert.match(text(1_000, 0), /n1 started and is waiting for n2\./);
   assert.doesNotMatch(text(1_000, 0), /accept-loss/);
+  assert.doesNotMatch(text(1_000, 0, false, released), /accept-loss/, "a node of an earlier release");
   assert.match(text(1_000, 0, true), /accept-loss/);
   assert.match(text(ORDINARY_START_MS, 0), /accept-loss/);
   assert.match(text(1_000, 1), /accept-loss/, "a running cluster has lost its quorum");

@@ -229,3 +229,8 @@ test("the restart of a primary warns of a new election, and its result names ano
   cluster.after(1, () => score(2, "20"));
   expect(wait(cluster, restart, goal), "reached", /db is promoted on n2, no longer on n1/);
 });
+
+test("the caller may choose the sentence of a goal that has none", () => {
+  const cluster = new FaultyCluster(service("web"));
+  expect(wait(cluster, add(service("mail")), { ...SETTLED, doneText: "Added." }), "reached", /^Added\.$/m);
+});

@@ -31,8 +31,8 @@ class Harness {
   }
 
   /** The incarnation of n1 that is a member; none if absent. */
-  view(incarnation?: number): void {
-    const chain = { primaryNumber: 1, seniority: 1, featureLevel: 1 };
+  view(incarnation?: number, featureLevel = 1): void {
+    const chain = { primaryNumber: 1, seniority: 1, featureLevel };
     const members = [{ id: 2, incarnation: 5, ...chain }];
     if (incarnation !== undefined) members.unshift({ id: 1, incarnation, ...chain });
     const view: View = { id: { number: 1, proposer: 1 }, members, departures: [] };
@@ -121,4 +121,22 @@ test("only the requesting incarnation can abort a call", () => {
   assert.deepEqual(harness.effects.slice(1), [
     { type: "plugin-abort", kind: "fence-device", id: 101, why: "cancelled" },
   ]);
+});
+
+test("an error has only the members that the requester's release knows", () => {
+  const plain = { outcome: "error", reason: "no" } as const;
+  const whole = { ...plain, isPermanent: true, isBusy: true } as const;
+  const understood = new Map([
+    [4, plain],
+    [5, { ...plain, isPermanent: true }],
+    [6, whole],
+  ]);
+
+  for (const [featureLevel, outcome] of understood) {
+    const harness = new Harness();
+    harness.view(1, featureLevel);
+    harness.calls.begin(1, 1, CALL);
+    harness.calls.ended(101, whole);
+    assert.deepEqual(harness.sent, [{ to: 1, message: { type: "device-outcome", id: 7, outcome } }]);
+  }
 });

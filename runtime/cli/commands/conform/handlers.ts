@@ -12,6 +12,7 @@ import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { openPackage } from "../../../plugin-host/bundling.ts";
 import { releaseFile } from "../../../plugin-host/release.ts";
+import { CommandExit } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import type { TrustFlags } from "../plugin/file.ts";
 
@@ -64,7 +65,7 @@ export async function conform(
     const advice = result.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
     io.out(`${[...result.reports.map(formatReport), ...new Set(advice), ...note].join("\n\n")}\n`);
   }
-  if (!isGood) process.exitCode = EXIT.failed;
+  if (!isGood) throw new CommandExit(EXIT.failed);
 }
 
 /** The file itself, or the entry point of a project directory. */

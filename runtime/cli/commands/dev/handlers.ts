@@ -94,7 +94,7 @@ async function install(
   await refuseTakenName(session, offer);
   const { kind, name, permissions } = offer.plugin;
   await requireApproval(approve, { name, candidate: { offer, bundle }, grants: permissions, warnings: [] });
-  io.out(`${await deploy(io, options, session, spec)}\n`);
+  io.out(`${(await deploy(io, options, session, spec)) ?? UNCHANGED}\n`);
   return { kind, name };
 }
 
@@ -105,8 +105,8 @@ async function reload(io: CliIo, session: Session, spec: string): Promise<Plugin
   return plugin;
 }
 
-/** Commits the current code to the plugin lock, and returns a summary. */
-async function deploy(io: CliIo, options: DevFlags, session: Session, spec: string): Promise<string> {
+/** Commits the current code to the plugin lock, and returns a summary; undefined if the lock has this code already. */
+async function deploy(io: CliIo, options: DevFlags, session: Session, spec: string): Promise<string | undefined> {
   const signed = { bundle: await bundlePlugin(spec), signatures: [] };
   const offer = await offerBundle(session, signed);
   const { kind, name, permissions } = offer.plugin;
@@ -119,7 +119,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
     if ("refused" in now) return addPluginEdits(cib, kind, name, version);
     return updatePluginEdits(cib, kind, name, version);
   });
-  if (!changed.changed) return UNCHANGED;
+  if (!changed.changed) return undefined;
   const before = "refused" in known ? permissions : known.current.permissions;
   const differences = permissionChanges(before, permissions).filter(({ change: what }) => what !== "kept");
   const list = differences.map(
@@ -144,8 +144,8 @@ async function redeploy(
       return;
     }
     const summary = await deploy(io, options, session, spec);
-    io.out(`${summary}\n`);
-    if (summary === UNCHANGED) return;
+    io.out(`${summary ?? UNCHANGED}\n`);
+    if (summary === undefined) return;
     const nextEvent = events.next(startMs);
     events.release();
     if (await Promise.race([nextEvent.then(() => true), sleep(TAKEOVER_WAIT_MS, false, { ref: false })])) return;

@@ -4,8 +4,8 @@ import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
 import { leftRunningText } from "../format.ts";
 import { needsFence } from "../nodes.ts";
-import type { ClusterStatus, NodeStatus, ResourceStatus } from "../schema.ts";
-import { named, type Problem, sentence, splitMessage } from "./problem.ts";
+import type { ClusterStatus, FenceAdvice, NodeStatus, ResourceStatus } from "../schema.ts";
+import { named, type Problem, sentence } from "./problem.ts";
 
 const START_NODE = "systemctl start systole";
 
@@ -62,14 +62,14 @@ function offlineProblem({ fencingHistory }: ClusterStatus, { name, kind }: NodeS
   return { ...problem, cause, epochMs: fence.epochMs, fix, command: START_NODE };
 }
 
-function uncleanProblem(status: ClusterStatus, { name, state, reason, unfenceable }: NodeStatus): Problem {
+function uncleanProblem(status: ClusterStatus, { name, state, reason, fenceAdvice: gap }: NodeStatus): Problem {
   const ids = waitingFor(status.resources, name);
   const listed = ids.length === 0 ? "" : ` Not recovered until it is fenced: ${named(ids)}.`;
   const waiting = ids.length === 0 ? "" : ` Waiting: ${named(ids)}.`;
   const held =
     state === "pending" ? ` ${name} is a member again, but nothing is started until it is fenced.${waiting}` : listed;
   const last = status.fencingHistory.findLast((one) => one.target === name && one.state !== "pending");
-  if (last?.state !== "failed" && unfenceable === undefined) {
+  if (last?.state !== "failed" && gap === undefined) {
     return {
       code: "node-unclean",
       level: 2,
@@ -79,9 +79,9 @@ function uncleanProblem(status: ClusterStatus, { name, state, reason, unfenceabl
       node: name,
     };
   }
-  // The fencer only knows that it found no usable device. The configuration tells why.
-  const gap = unfenceable === undefined ? undefined : fencingGap(unfenceable);
+
   const confirm = commandLine("fence", "confirm", name);
+  // The fencer only knows that it found no usable device. The configuration tells why.
   return {
     code: "fence-failed",
     level: 2,
@@ -103,27 +103,21 @@ function waitingFor(resources: readonly ResourceStatus[], node: string): string[
   });
 }
 
-/** Splits `NodeStatus.unfenceable` into its cause, its fix, and the command that the fix names. */
-function fencingGap(text: string): { readonly cause: string; readonly fix: string; readonly command: string } {
-  const { first, rest } = splitMessage(text);
-  const command = /"(systole (?:resource start|fence-device create)[^"]*)"/.exec(text)?.[1] ?? commandLine("fencing");
-  if (rest === undefined) return { cause: "No running fence device lists it.", fix: text, command };
-  return { cause: sentence(first), fix: rest.replace(` with "${command}"`, ""), command };
-}
-
 /** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */
 function unfenceableProblems({ nodes, fencing, quorum }: ClusterStatus): Problem[] {
-  const byGap = new Map<string, string[]>();
+  const byGap = new Map<string, { readonly advice: FenceAdvice; readonly names: readonly string[] }>();
   for (const node of fencing.devices === 0 ? [] : nodes) {
-    const { name, unfenceable } = node;
-    if (unfenceable === undefined || (needsFence(node) && quorum.quorate)) continue;
-    byGap.set(unfenceable, [...(byGap.get(unfenceable) ?? []), name]);
+    const { name, fenceAdvice: advice } = node;
+    if (advice === undefined || (needsFence(node) && quorum.quorate)) continue;
+    const key = JSON.stringify(advice);
+    byGap.set(key, { advice, names: [...(byGap.get(key)?.names ?? []), name] });
   }
-  return [...byGap].map(([gap, names]) => ({
+  return [...byGap.values()].map(({ advice, names }) => ({
     code: "unfenceable",
     level: 1,
     title: `No device can fence ${named(names)}, so a loss would not fail over`,
-    ...fencingGap(gap),
+    command: commandLine("fencing"),
+    ...advice,
     ...given({ node: names.length === 1 ? names[0] : undefined }),
   }));
 }

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Arbitration } from "../../../../runtime/kernel/cib/arbitration.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../../../../runtime/kernel/messages.ts";
 import { ArbiterClaim } from "../../../../runtime/kernel/quorum/claim.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../../../runtime/kernel/quorum/lineage.ts";
@@ -133,4 +134,26 @@ describe("a claim", () => {
     answer(read({ ...FREE, number: 9, members: [2], base: 4 }), 20);
     assert.equal(written(last()).number, 10, "above what the others have");
   });
+});
+
+it("a refusal that advises the override says so in the vote, unless a member would drop the offer", () => {
+  const advice = (featureLevel: number): true | undefined => {
+    const members = [6, featureLevel].map((level, at) => ({
+      id: at + 1,
+      incarnation: 1,
+      featureLevel: level,
+      primaryNumber: 3,
+      seniority: 1,
+    }));
+    const view = { id: { number: 9, proposer: 1 }, members, departures: [] };
+    const calls: string[] = [];
+    const outlet = { callArbiter: (id: string) => void calls.push(id), emit: () => {} };
+    const arbitration = new Arbitration({ self: 1, view, outlet, nowMs: () => 0 });
+
+    arbitration.request({ register: "r1", number: 5, intact: [1, 2], adopted: 3, startOverride: false });
+    arbitration.outcome(calls[0] ?? "", read({ ...FREE, number: 9, members: [3, 4] }));
+    return arbitration.vote?.advisesOverride;
+  };
+
+  assert.deepEqual([advice(6), advice(5)], [true, undefined]);
 });

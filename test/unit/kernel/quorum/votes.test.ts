@@ -288,6 +288,31 @@ describe("quorum with an arbiter", () => {
   const word = (number: number, register = "r1") => ({ register, number, text: "node 2 went on." });
   const reported = states([3, 4], [1, 2, 3, 4]);
 
+  it("the verdict says whether its reason advises recovery", () => {
+    const override = { ...word(0), text: `Run ${START_OVERRIDE_COMMAND}.`, advisesOverride: true } as const;
+    const configs = [config(3), config(3, { waitForAll: true }), four];
+    const progress = [{}, { intact: false }, { empty: true }, { startOverride: true }];
+    const advised = new Set<boolean>();
+
+    for (const rules of configs)
+      for (const ids of [[1], [1, 2]])
+        for (const more of progress)
+          for (const vote of [undefined, word(0), override])
+            for (const [isRunning, featureLevel] of [
+              [true, 6],
+              [false, 6],
+              [false, 1],
+            ] as const) {
+              const base = view(ids, isRunning);
+              const present = { ...base, members: base.members.map((member) => ({ ...member, featureLevel })) };
+              const verdict = evaluateQuorum(rules, present, states(ids, [1, 2, 3], more), vote);
+              const mentions = verdict.reason.split(START_OVERRIDE_COMMAND).length - 1;
+              assert.equal(verdict.advisesRecovery ? 1 : 0, verdict.quorate ? 0 : mentions, verdict.reason);
+              advised.add(verdict.advisesRecovery);
+            }
+    assert.equal(advised.size, 2);
+  });
+
   it("exactly half waits for the vote, and with it goes on at once: the others are outvoted", () => {
     const waits = evaluateQuorum(four, view([3, 4]), reported);
     assert.deepEqual([waits.quorate, waits.arbiter], [false, "wanted"]);

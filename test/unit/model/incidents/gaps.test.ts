@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { incidentsOf } from "../../../../runtime/model/incidents/incidents.ts";
 import type { HistoryEvent, Incident } from "../../../../runtime/model/incidents/types.ts";
-import { RESTARTED_UNCLEAN } from "../../../../runtime/model/status/nodes.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
 import { at, LOSS, RECOVERY, statusWith } from "./histories.ts";
 
@@ -117,7 +116,7 @@ test("a failed monitor does not bound the outage of a resource that was in maint
 
 test("a node that restarts while its fence fails still blocks, and its fence is no second loss", () => {
   const status = statusWith(20_000, { isUnclean: true });
-  const nodes = status.nodes.map((node) => ({ ...node, state: "pending" as const, reason: RESTARTED_UNCLEAN }));
+  const nodes = status.nodes.map((node) => ({ ...node, state: "pending" as const, restartedUnclean: true as const }));
   assert.equal(incident([...LOSS, failedFence], { ...status, nodes }).outcome, "blocked");
 
   const later = [...RECOVERY, ...LOSS.slice(0, 3).map((event) => ({ ...event, epochMs: event.epochMs + 700 }))];

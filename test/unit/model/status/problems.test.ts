@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findingsOf } from "../../../../runtime/model/status/check.ts";
 import { healthOf } from "../../../../runtime/model/status/health.ts";
-import { RESTARTED_UNCLEAN } from "../../../../runtime/model/status/nodes.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
 import { failedFences, nodeRisks } from "../../../../runtime/model/status/risks.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
@@ -19,7 +18,10 @@ function examine(changes: Partial<ClusterStatus>) {
   return { status, problems, health: healthOf(status, states, problems) };
 }
 
-const STOPPED_DEVICE = 'Its device power is stopped. Start it with "systole resource start power".';
+const STOPPED_DEVICE = {
+  unfenceable: "Its device power is stopped. Start it.",
+  fenceAdvice: { cause: "Its device power is stopped.", fix: "Start it.", command: "systole resource start power" },
+};
 const lost = {
   nodes: nodes({ n2: { state: "unclean" } }),
   resources: [primitive("web", [on("n2", { unclean: true })])],
@@ -59,10 +61,7 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   "a joining node": [{ nodes: nodes({ n2: { state: "pending" } }) }, ["node-changing"]],
   "a lost node": [lost, ["node-unclean"]],
   "a failed fence": [{ ...lost, ...failedFence("timed out") }, ["fence-failed"]],
-  "a stopped device": [
-    { nodes: nodes({ n1: { unfenceable: STOPPED_DEVICE }, n2: { unfenceable: STOPPED_DEVICE } }) },
-    ["unfenceable"],
-  ],
+  "a stopped device": [{ nodes: nodes({ n1: STOPPED_DEVICE, n2: STOPPED_DEVICE }) }, ["unfenceable"]],
   "no quorum": [{ ...lost, quorum: NO_QUORUM }, ["no-quorum"]],
   "no primary view": [{ quorum: { ...QUORATE, primary: false } }, ["not-primary"]],
   "no device": [
@@ -101,7 +100,7 @@ for (const [name, [changes, codes]] of Object.entries(CASES)) {
 }
 
 test("a fence that finds no device blames the stopped device, and offers to start it", () => {
-  const gap = { nodes: nodes({ n2: { state: "unclean", unfenceable: STOPPED_DEVICE } }) };
+  const gap = { nodes: nodes({ n2: { state: "unclean", ...STOPPED_DEVICE } }) };
   const [problem, ...others] = examine({ ...lost, ...gap, ...failedFence("no fence device is configured") }).problems;
   assert.deepEqual(others, []);
   assert.equal(problem?.command, "systole resource start power");
@@ -127,7 +126,7 @@ test("a failed resource needs the operator only when it is banned from every nod
 
 test("while a member awaits its fence, what cannot start is blamed on that, and no cleanup is advised", () => {
   const { problems } = examine({
-    nodes: nodes({ n2: { state: "pending", reason: RESTARTED_UNCLEAN } }),
+    nodes: nodes({ n2: { state: "pending", restartedUnclean: true } }),
     ...failedFence("timed out"),
     ...failedStart,
     resources: [primitive("web", [], { unprobedOn: "n2" }), primitive("app", [], { unprobedOn: "n2" })],

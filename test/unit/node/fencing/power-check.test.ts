@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
 import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
-import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
+import { NO_TIME, type PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 import { rpcNetwork } from "../rpc/network.ts";
 
@@ -104,5 +104,14 @@ test("the queried node queries the others, and an unresponsive one has no readin
       ],
       [3, { type: "powers-given", request: 9, readings: [reading("n1")] }],
     ],
+  );
+});
+
+test("a reading that a busy BMC has skipped is no failure of the device, whatever its reason says", async () => {
+  const call = async () => ({ outcome: "error", reason: "Later.", isBusy: true }) as const;
+  const readings = await new PowerCheck({ self: "n2", nodes: () => ["n1", "n2"], cib: () => CIB, call }).read();
+  assert.deepEqual(
+    readings.map(({ problem }) => problem),
+    [NO_TIME],
   );
 });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
-import { sharedPlugs, unfenceableNodes, validateLevel } from "../../../../runtime/services/fence-coverage.ts";
+import { levelGap, sharedPlugs, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
 import { device, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
 function levels(...devices: readonly string[]): string {
@@ -31,8 +31,8 @@ for (const settings of [{ pcmk_host_list: "n2" }, { pcmk_host_map: "n2:2" }]) {
     );
     const gaps = runToCompletion(unfenceableNodes(cib, momentAt(0), ["n1", "n2", "n3"]));
     assert.deepEqual([...gaps.keys()], ["n3"]);
-    assert.equal(gaps.get("n3"), validateLevel(cib, "n3", ["any", "other"]));
-    assert.equal(validateLevel(cib, "n2", ["any", "other"]), undefined);
+    assert.deepEqual(gaps.get("n3"), levelGap(cib, "n3", ["any", "other"]));
+    assert.equal(levelGap(cib, "n2", ["any", "other"]), undefined);
   });
 }
 
@@ -48,7 +48,8 @@ test("a fixed plug is a problem where the device is used for several nodes", () 
 test("the advice for a node whose device is merely stopped is to start it", () => {
   const stopped = `<primitive id="bmc" class="stonith" type="systole:dummy"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
   const cib = parseXml(`<cib><configuration><resources>${stopped}</resources></configuration></cib>`);
-  assert.match(runToCompletion(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3") ?? "", /resource start bmc/);
+  const gap = runToCompletion(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3");
+  assert.deepEqual([gap?.code, gap?.advice.command], ["device-stopped", "systole resource start bmc"]);
 });
 
 /** The outlet "first" goes off, and "broken" fails. */

@@ -1,0 +1,6 @@
+// Reads facts from the sentences of nodes up to feature level 5, which do not send them as data. Those sentences are released, so they no longer change.
+
+/** For a quorum state without `advisesRecovery`. */
+export function advisesRecoveryByText(reason: string): boolean {
+  return reason.includes("systole cib recover --accept-loss");
+}
