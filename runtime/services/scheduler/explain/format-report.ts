@@ -58,9 +58,13 @@ export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () 
   return lines;
 }
 
+function stepOf({ operation, operationKey }: ActionExplanation): "leaving" | "unfencing" | "fencing" {
+  return operation !== "stonith" ? "leaving" : operationKey.endsWith("-on") ? "unfencing" : "fencing";
+}
+
 function printNodeAction(page: Page, action: ActionExplanation): void {
-  const { operation, operationKey, node, state, because } = action;
-  const step = operation !== "stonith" ? "leaving" : operationKey.endsWith("-on") ? "unfencing" : "fencing";
+  const { node, state, because } = action;
+  const step = stepOf(action);
   const fencing = state === "implied" ? "is to be fenced (by the stop of what it runs in)" : "is to be fenced";
   const planned = { fencing, unfencing: "is to be unfenced", leaving: "is to leave" }[step];
   printCause(page, 0, `${node} ${state === "blocked" && step !== "leaving" ? "cannot be fenced" : planned}`, because);
@@ -72,7 +76,7 @@ function printInstance(page: Page, instance: InstanceReport): void {
   const chain = { node, explained: new Set([resource]), ...page };
   const stuck = formatBlocked(instance);
   const headline = stuck === undefined ? undefined : actions.find(({ state }) => state === "blocked");
-  printReasons(chain, 0, stuck ?? formatState(instance, page.hasFailed), headline?.because ?? because);
+  printReasons(chain, 0, stuck ?? formatState(page, instance), headline?.because ?? because);
   if (stuck !== undefined)
     printReasons(chain, 1, node === undefined ? "it is to be stopped" : `its place is ${node}`, because);
 
@@ -121,7 +125,7 @@ function printReasons(chain: Chain, depth: number, statement: string, because: r
     const next = goesOn ? partnerOf(chain, reason) : undefined;
     if (next === undefined || chain.explained.has(next.resource)) continue;
     chain.explained.add(next.resource);
-    printReasons({ ...chain, node: next.node }, depth + 2, formatState(next), next.because);
+    printReasons({ ...chain, node: next.node }, depth + 2, formatState(chain, next), next.because);
   }
 }
 
@@ -169,7 +173,7 @@ function formatChange({ goal, change, none }: ChangeReport, nodes: readonly stri
 }
 
 /** "web runs on n2", "web is to move from n1 to n2". */
-function formatState(instance: InstanceExplanation, hasFailed: FailureCheck = () => false): string {
+function formatState({ report, hasFailed }: Page, instance: InstanceExplanation): string {
   const { resource, node, activeOn, leftFailed, role } = instance;
   const isPromoted = role === "Promoted" && !isBlocked(instance, "promote");
   const now = activeOn.join(" and ");
@@ -178,12 +182,18 @@ function formatState(instance: InstanceExplanation, hasFailed: FailureCheck = ()
   if (activeOn.length === 0) return `${resource} is to start on ${node}${promoted}`;
   if (!activeOn.includes(node)) return `${resource} is to move from ${now} to ${node}${promoted}`;
   if (activeOn.length > 1) return `${resource} is to run on ${node} only (now on ${now})`;
+
+  const restarts = does(instance, "start");
+  const fence = report.nodeActions.find((action) => action.node === node && stepOf(action) === "fencing");
+  if (fence !== undefined && !restarts)
+    return `${resource} may still run on ${node}, which ${fence.state === "blocked" ? "cannot" : "is to"} be fenced, and is kept there`;
   if (leftFailed) return `${resource} has failed on ${node}, and is not recovered`;
 
   const demotes = does(instance, "demote");
   if (!isPromoted && demotes) return `${resource} is to be demoted on ${node}`;
   if (isPromoted && does(instance, "promote") && !demotes) return `${resource} is to be promoted on ${node}`;
   if (hasFailed(resource, node)) return `${resource} has failed, and is kept on ${node}`;
+  if (restarts) return `${resource} is to restart on ${node}${promoted}`;
   return `${resource} ${isPromoted ? "is promoted" : "runs"} on ${node}`;
 }
 
