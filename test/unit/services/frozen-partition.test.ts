@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { md5Hex } from "../../../runtime/os/md5.ts";
+import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { Cluster } from "./cluster.ts";
 
 const MONITOR = (id: string) => `<operations><op id="${id}-m" name="monitor" interval="1s"/></operations>`;
@@ -10,11 +12,11 @@ const prefers = (id: string, node: string, score: number) =>
   `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="${score}"/>`;
 
 /** `db` runs on n1 and `web` on n4. Then n4 and n5 are cut off from the others. */
-function minority(policy: string, constraints: string): Cluster {
+function minority(policy: string, constraints: string, more = ""): Cluster {
   const cluster = new Cluster(
     5,
     `<crm_config><cluster_property_set id="o"><nvpair id="o-q" name="no-quorum-policy" value="${policy}"/></cluster_property_set><cluster_property_set id="systole-cluster"/></crm_config><nodes/>
-     <resources><primitive id="power" class="stonith" type="systole:dummy"/>${primitive("base")}${primitive("db")}${primitive("web")}</resources>
+     <resources><primitive id="power" class="stonith" type="systole:dummy"/>${primitive("base")}${primitive("db")}${primitive("web")}${more}</resources>
      <constraints>${prefers("power", "n5", 10)}${prefers("base", "n4", 10)}${prefers("db", "n1", 1000)}${prefers("web", "n4", 10)}${constraints}</constraints>`,
   );
   cluster.start(1, 2, 3, 4, 5);
@@ -72,3 +74,22 @@ for (const policy of ["freeze", "ignore"]) {
     assert.notEqual(cluster.whenDone({ action: "stop", resource: "web" }), undefined);
   });
 }
+
+test("no-quorum-policy=demote: a failed unpromoted copy is stopped, and no plan waits for its start", () => {
+  const meta = '<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>';
+  const cluster = minority("demote", "", `<clone id="copies">${meta}${primitive("copy")}</clone>`);
+  assert.equal(cluster.node(4).services.get("copy"), "running");
+
+  const failedMs = cluster.nowMs;
+  cluster.node(4).services.set("copy", "failed");
+  cluster.run(10_000);
+  assert.notEqual(cluster.whenDone({ action: "stop", resource: "copy" }, failedMs), undefined);
+  assert.equal(cluster.node(4).machine.transition, undefined);
+  assert.equal(cluster.node(5).services.get("copy"), "running");
+
+  const { summary } = schedule(cluster.node(4).machine.cib, { nowEpochSeconds: 0, md5Hex });
+  assert.deepEqual(
+    summary.filter(({ verb, blocked }) => verb === "Start" && !blocked),
+    [],
+  );
+});

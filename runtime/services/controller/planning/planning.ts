@@ -1,8 +1,10 @@
 // Invokes the scheduler when a plan is due, synchronously or in the background, and hands the graph to the transition engine.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
+import { withoutStandstill } from "../../../model/standstill.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
@@ -213,7 +215,9 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
-    const cib = withKeptServicesProbed(context);
+    const probed = withKeptServicesProbed(context);
+    const cib =
+      !context.primary && isBugInjected(context.config, "action-without-quorum") ? withoutStandstill(probed) : probed;
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
     if (this.#background.isAllowed && plansInBackground?.(cib) === true) {

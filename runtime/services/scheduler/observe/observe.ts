@@ -1,6 +1,6 @@
 // The observe stage: the state of nodes and resources, from the definitions and the status section.
 
-import { keepsServicesWithoutQuorum, startsNeedQuorum } from "../../../model/standstill.ts";
+import { standsStillWithoutQuorum } from "../../../model/standstill.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { chargeHosts } from "./fail-counts.ts";
@@ -62,7 +62,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   const observation: Observation = {
     definitions,
     quorate,
-    standstill: !quorate && keepsServicesWithoutQuorum(properties) && startsNeedQuorum(cib),
+    standstill: !quorate && standsStillWithoutQuorum(cib, properties),
     distrusted: survey.distrusted,
     failures: survey.failures,
     recheckAtEpochSeconds: survey.recheckAtEpochSeconds,
