@@ -102,6 +102,7 @@ export const EVENT_CODES = [
   "restless",
   "unknown-action",
   // Problems that the scheduler finds
+  "agent-not-promotable",
   "anti-colocation-ineffective",
   "bundle-ignores-dependent",
   "bundle-primitive-named",
@@ -119,6 +120,8 @@ export const EVENT_CODES = [
   "loss-policy-ineffective",
   "multiply-active",
   "no-fence-device",
+  "node-type-unknown",
+  "node-without-id",
   "on-fail-invalid",
   "order-circle",
   "plan-unsafe",
@@ -129,8 +132,10 @@ export const EVENT_CODES = [
   "shutdown-lock-blocks-recovery",
   "standby-ignored",
   "stickiness-negative",
+  "stopped-until-unfenced",
   "target-role-invalid",
   "template-unknown",
+  "too-many-instances",
   "unclean-not-fenced",
   // Fencing
   "fence-begins",

@@ -24,6 +24,7 @@ import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from ".
 import { blockedPromotions } from "./steps/accidents.ts";
 import { deriveSteps } from "./steps/steps.ts";
 import { summaryOf } from "./steps/summary.ts";
+import { unfencingProblems } from "./steps/unfencing.ts";
 import { verify } from "./verify/verify.ts";
 
 export function schedule(cib: Element, options: ScheduleOptions): Schedule {
@@ -59,6 +60,7 @@ export function scheduleCluster(cluster: Cluster): Schedule {
     problems: [
       ...cluster.problems,
       ...placement.problems,
+      ...unfencingProblems(cluster, steps.nodeSteps),
       ...blockedPromotions(steps),
       ...omissions.flatMap(({ problems }) => problems),
     ],

@@ -16,6 +16,9 @@ const LISTED = [
   ...WARNING_CODES.map((code) => `warning ${code}`),
 ];
 
+/** Released codes of conditions that cannot arise any more: no plan waits for an action that it lacks. */
+const RETIRED = ["event waits-for-nothing"];
+
 /** The source of the program without the lists. */
 const source = ["runtime", "sdk"]
   .flatMap((top) =>
@@ -40,7 +43,7 @@ test("every code of an earlier release is still listed", () => {
       .trim()
       .split("\n");
     assert.deepEqual(
-      released.filter((code) => !LISTED.includes(code)),
+      released.filter((code) => !LISTED.includes(code) && !RETIRED.includes(code)),
       [],
       record,
     );

@@ -14,7 +14,16 @@ import type { Clone, Definition, Definitions, Environment, Group, Primitive, Rep
 import { guestConnectionOf } from "./guests.ts";
 import { dependsOnTime } from "./operations.ts";
 import { type Position, primitiveOf } from "./primitive.ts";
-import { addressProblems, errorIn, foreignSetProblems, primitiveProblems, unknownKind } from "./problems.ts";
+import {
+  addressProblems,
+  errorIn,
+  foreignSetProblems,
+  nodeProblems,
+  primitiveProblems,
+  promotionProblems,
+  sizeProblems,
+  unknownKind,
+} from "./problems.ts";
 import { clonePoolOf, settingsOf } from "./settings.ts";
 
 /** The agent classes that take parameters. */
@@ -93,7 +102,7 @@ function readConfiguration(setting: Omit<Environment, keyof Configured>): Config
   for (const child of section?.children ?? []) {
     if (!isResource(child) && child.name !== "template") problems.push(unknownKind(child));
   }
-  problems.push(...flatMap(configured, foreignSetProblems));
+  problems.push(...nodeProblems(configuration), ...flatMap(configured, foreignSetProblems));
 
   const defined = configured.map((resource) => definitionOf(reading, resource)).filter((one) => one !== undefined);
   const resources = withGuests(reading, defined);
@@ -140,7 +149,10 @@ function definitionOf(reading: Reading, resource: ConfiguredResource): Definitio
     case "bundle": {
       const bundle = bundleOf(reading.environment, resource);
       if (!("kind" in bundle)) return ignore(reading, bundle);
-      reading.problems.push(...addressProblems(bundle));
+      const replicas = (childNamed(bundle.element, "docker") ?? childNamed(bundle.element, "podman"))?.attributes[
+        "replicas"
+      ];
+      reading.problems.push(...addressProblems(bundle), ...sizeProblems(bundle.id, "replicas", replicas));
       return bundle;
     }
     case "group":
@@ -191,6 +203,9 @@ function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefi
   if (content === undefined) {
     return ignore(reading, errorIn(id, "clone-empty", `Clone "${id}" has nothing to clone, so it is ignored.`));
   }
+
+  if (position.promotable) reading.problems.push(...promotionProblems(primitivesWithin(content)));
+  reading.problems.push(...sizeProblems(id, "clone-max", meta.get("clone-max")));
 
   const canBeUnique = primitivesWithin(content).every(({ agent }) => PARAMETERIZED.has(agent.class));
   const settings = settingsOf(reading.environment, meta, position);

@@ -1,12 +1,14 @@
-// Faults in the configuration of resources.
+// Faults in the configuration of resources and nodes.
 
-import type { Element } from "../../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
+import { leadingInteger } from "../../../model/values/score.ts";
 import type { Problem } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
+import { MAX_COUNT } from "./settings.ts";
 
 export function errorIn(element: string, code: EventCode, text: string): Problem {
   return { severity: "error", code, element, text };
@@ -65,4 +67,35 @@ export function foreignSetProblems({ id, foreignReferences, children }: Configur
     return warningIn(id, "reference-elsewhere", text);
   });
   return children.length === 0 ? problems : [...problems, ...flatMap(children, foreignSetProblems)];
+}
+
+export function promotionProblems(primitives: readonly Primitive[]): Problem[] {
+  return primitives
+    .filter(({ agent }) => agent.class !== "ocf")
+    .map(({ id, agent }) => {
+      const text = `"${id}" is in a promotable clone, but an agent of the class ${agent.class} cannot be promoted. Use an OCF agent, or a plain clone.`;
+      return errorIn(id, "agent-not-promotable", text);
+    });
+}
+
+/** `option` sets the size of a clone or bundle. */
+export function sizeProblems(id: string, option: string, value = ""): Problem[] {
+  if ((leadingInteger(value) ?? 0) <= MAX_COUNT) return [];
+
+  const text = `"${id}" has ${option}=${value}, but only ${MAX_COUNT} instances are planned. Lower ${option}.`;
+  return [errorIn(id, "too-many-instances", text)];
+}
+
+const NODE_TYPES: readonly string[] = ["member", "normal", "ping", "remote"];
+
+export function nodeProblems(configuration: Element | undefined): Problem[] {
+  return flatMap(childrenNamed(childNamed(configuration, "nodes"), "node"), ({ attributes }) => {
+    const { id, uname = "node", type = "member" } = attributes;
+    if (id === undefined)
+      return [errorIn(uname, "node-without-id", `A <node> has no id, so it is ignored. Give it an id.`)];
+    if (NODE_TYPES.includes(type)) return [];
+
+    const text = `Node "${id}" has the unknown type "${type}", so it counts as a member. Use member or remote.`;
+    return [errorIn(id, "node-type-unknown", text)];
+  });
 }

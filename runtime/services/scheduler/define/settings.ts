@@ -17,7 +17,7 @@ export interface Traits {
 }
 
 /** The limit of validation, which also keeps a damaged CIB from exhausting memory. */
-const MAX_COUNT = 10_000;
+export const MAX_COUNT = 10_000;
 const MULTIPLE_ACTIVE = ["stop_start", "stop_only", "block", "stop_unexpected"] as const;
 const REQUIREMENTS = ["nothing", "quorum", "fencing", "unfencing"] as const;
 

@@ -3,9 +3,11 @@
 import { groupBy } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { unfencingDigests } from "../define/changes.ts";
+import { errorIn } from "../define/problems.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { isContent } from "../place/rows.ts";
+import type { Problem } from "../result.ts";
 import type { Fences } from "./fencing.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -36,6 +38,26 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
     if (why !== undefined) steps.set(node, { kind: "node", operation: "unfence", node, why });
   }
   return steps;
+}
+
+/** Services that are active on a node before its first unfencing. */
+export function unfencingProblems({ instances }: Cluster, nodeSteps: readonly NodeStep[]): Problem[] {
+  const firstUses = nodeSteps.filter(
+    ({ operation, why }) => operation === "unfence" && why.kind === "unfencing" && why.occasion !== "device-changed",
+  );
+  const nodes = new Set(firstUses.map(({ node }) => node));
+  if (nodes.size === 0) return [];
+
+  return instances
+    .filter(({ primitive, frozen }) => primitive.settings.requires === "unfencing" && frozen === undefined)
+    .flatMap(({ id, active }) =>
+      active
+        .filter(({ node }) => nodes.has(node))
+        .map(({ node }) => {
+          const text = `"${id}" is active on ${node.name}, which has not been unfenced yet. It is stopped there before the unfencing.`;
+          return errorIn(id, "stopped-until-unfenced", text);
+        }),
+    );
 }
 
 /** A replica's node is unfenced for its content even while its container has no node. */

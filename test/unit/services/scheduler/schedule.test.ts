@@ -86,3 +86,13 @@ test("the summary marks an action that cannot run", () => {
   assert.deepEqual(blocked(BASIC), [undefined]);
   assert.deepEqual(blocked(`${BASIC}\n${after}`), [true]);
 });
+
+test("a service that is active on a node before its first unfencing is reported", () => {
+  const codes = (...more: string[]) => {
+    const lines = ["nodes n1", "primitive disk stonith:fence_scsi provides=unfencing", "primitive web", ...more];
+    return schedule(cibFromLines(lines.join("\n")), { nowEpochSeconds: 1000, md5Hex }).problems.map(({ code }) => code);
+  };
+
+  assert.deepEqual(codes(), []);
+  assert.deepEqual(codes("ran web start n1 0"), ["stopped-until-unfenced"]);
+});

@@ -123,3 +123,20 @@ test("a node that was unfenced by any instance of a cloned device need not be un
   assert.equal(changed("1"), false);
   assert.equal(changed("2"), true);
 });
+
+test("unusable nodes and clones are reported with their released codes", () => {
+  const clone = (id: string, option: string, value: string, agentClass: string) =>
+    `<clone id="${id}s"><meta_attributes><nvpair name="${option}" value="${value}"/></meta_attributes><primitive id="${id}" class="${agentClass}" type="a"/></clone>`;
+  const cib = parseXml(`<cib><configuration>
+    <nodes><node id="1" uname="n1" type="member"/><node uname="n2"/><node id="3" uname="n3" type="odd"/></nodes>
+    <resources>
+      ${clone("unit", "promotable", "true", "systemd")}${clone("db", "promotable", "true", "ocf")}
+      ${clone("worker", "clone-max", "10001", "ocf")}${clone("helper", "clone-max", "10000", "ocf")}
+    </resources>
+  </configuration></cib>`);
+
+  assert.deepEqual(
+    define(cib, { nowEpochSeconds: 1000, md5Hex }).problems.map(({ code, element }) => `${code} ${element}`),
+    ["node-without-id n2", "node-type-unknown 3", "agent-not-promotable unit", "too-many-instances workers"],
+  );
+});
