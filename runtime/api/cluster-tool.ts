@@ -156,9 +156,9 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
       const invalid = validateAttributeName(name);
       if (invalid !== undefined) throw refused({ relayed: "bad-value" }, invalid);
 
-      // A local attribute is resent to each coordinator until it is in the CIB, so an agent need not wait.
-      if (node === config.self.name && increment === undefined && (agent !== undefined || !quorate))
-        return host.attribute(name, value, dampeningMs);
+      // An agent need not wait: the node resends the update until it is committed, and the operation's result does not overtake it.
+      if (node === config.self.name && (agent !== undefined || !quorate))
+        return host.attribute(name, value, dampeningMs, increment);
       const body = {
         request: "attribute",
         id: randomUUID(),

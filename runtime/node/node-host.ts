@@ -237,8 +237,8 @@ export class NodeHost {
   }
 
   /** Sets an attribute of this node. */
-  attribute(name: string, value: string | null, dampeningMs = 0): void {
-    this.#driver.input({ type: "attribute", name, value, dampeningMs });
+  attribute(name: string, value: string | null, dampeningMs = 0, increment?: number): void {
+    this.#driver.input({ type: "attribute", name, value, dampeningMs, increment });
   }
 
   /** A value that is not in the CIB yet; null for a pending removal. */

@@ -237,6 +237,8 @@ export type NodeInput =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs?: number;
+      /** Is added to the current value, instead of setting `value`. */
+      readonly increment?: number | undefined;
     }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND). */
   | { readonly type: "start-override" }

@@ -253,7 +253,7 @@ class ClusterNode implements NodeMachine {
         this.#setClock(input.epochMs, input.stalledMs);
         break;
       case "attribute":
-        this.#setOwnAttribute(input.name, input.value, input.dampeningMs ?? 0);
+        this.#setOwnAttribute(input);
         break;
       case "shutdown":
         this.#shutDown();
@@ -286,12 +286,12 @@ class ClusterNode implements NodeMachine {
     this.#remoteCalls.viewChanged(view);
   }
 
-  #setOwnAttribute(name: string, value: string | null, dampeningMs: number): void {
+  #setOwnAttribute({ name, value, dampeningMs = 0, increment }: Extract<NodeInput, { type: "attribute" }>): void {
     // Agent output is sanitized rather than refused.
     const sanitized = value === null ? null : sanitizeValue(value);
     this.#router.post({
       part: "attributes",
-      input: { type: "own", name: sanitizeValue(name), value: sanitized, dampeningMs },
+      input: { type: "own", name: sanitizeValue(name), value: sanitized, dampeningMs, increment },
     });
   }
 
@@ -344,10 +344,11 @@ class ClusterNode implements NodeMachine {
         if (fromCoordinator && !this.#survivor.isEnding) this.#router.post({ part: "executor", input: message });
         break;
       case "operation-result":
-        if (message.result.node === from) this.#router.post({ part: "controller", input: message });
+        if (message.result.node === from)
+          this.#router.post({ part: "attributes", input: { type: "report", from, report: message } });
         break;
       case "operations-under-way":
-        this.#router.post({ part: "controller", input: { ...message, node: from } });
+        this.#router.post({ part: "attributes", input: { type: "report", from, report: { ...message, node: from } } });
         break;
       case "device-call":
         if (fromCoordinator) this.#remoteCalls.begin(from, incarnation, message.call);
@@ -415,6 +416,8 @@ class ClusterNode implements NodeMachine {
 
   #shutDown(): void {
     if (!this.#shutdown.begin(this.#nowMs)) return;
+    // A dampened update would leave with this node, and be missing from its kept state.
+    this.#router.post({ part: "attributes", input: { type: "flush" } });
     this.#requestShutdown();
     const text = `${this.#name} shuts down: its resources are moved away or stopped, then it leaves`;
     this.#report({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });

@@ -332,7 +332,10 @@ export class Router extends Components {
 
   #fromAttributes(effect: AttributesEffect): void {
     if (effect.type === "send") this.#deps.send(effect.to, effect.message);
-    else this.#change("attributes", { ...effect, thisViewOnly: true });
+    else if (effect.type === "change") this.#change("attributes", { ...effect, thisViewOnly: true });
+    else if (effect.type === "report") this.post({ part: "controller", input: effect.report });
+    else if (effect.report.type === "operation-result")
+      this.post({ part: "controller", input: { type: "result-held", result: effect.report.result } });
   }
 
   #fromAlerts(effect: AlertsEffect): void {

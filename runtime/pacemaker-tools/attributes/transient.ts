@@ -35,8 +35,9 @@ export async function writeTransient(context: ToolContext, write: TransientWrite
   const before = readTransient(cib, local, node, name);
   const value = write.value === null ? null : expandIncrement(write.value, before);
   const isAgent = context.resource !== undefined;
-  // Agents repeat their values with each monitor. A repetition for another node, or by an operator, may have to cancel a pending write.
-  if (isAgent && node.name === local.name && value === (before ?? null)) return;
+  // Agents repeat their values with each monitor. Any other repetition may have to cancel a pending write, or end its dampening.
+  const isSettled = node.name === local.name && local.pendingAttribute(name) === undefined;
+  if (isAgent && isSettled && value === (before ?? null)) return;
   await local.setAttribute(node.name, name, value, dampeningMs, incrementOf(write.value ?? ""));
   if (isAgent || dampeningMs > 0 || !local.quorate) return;
   const committed = transientAttribute(cib, node.id, name);

@@ -12,8 +12,10 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { compareText } from "../../model/values/text.ts";
+import type { Report } from "../controller/planning/background-plan.ts";
 import type { RequestOutcome, ServiceMessage } from "../messages.ts";
 import { attributeEdit, incremented, nodeState, transientAttribute } from "./edits.ts";
+import { HeldReports } from "./held-reports.ts";
 import type { AttributeRequest } from "./requests.ts";
 import { type Coordinator, HeldUpdates, type Receipt, type Update } from "./updates.ts";
 
@@ -27,12 +29,18 @@ export interface AttributesConfig extends BugInjection {
   readonly runId: string;
 }
 
+/** With `increment`, `value` is ignored. */
+type Write = Update & { readonly increment?: number | undefined };
 type SentUpdate = Update & { readonly from: NodeId; readonly receipt?: number };
 
 export type AttributesInput =
   | Tick
   /** Sets an attribute of this node; null removes it. */
-  | { readonly type: "own"; readonly name: string; readonly value: string | null; readonly dampeningMs: number }
+  | (Omit<Write, "node"> & { readonly type: "own" })
+  /** Ends the dampening of the updates that this node holds. */
+  | { readonly type: "flush" }
+  /** A member's report to the controller, which must not overtake that member's updates. */
+  | { readonly type: "report"; readonly from: NodeId; readonly report: Report }
   /** Without dampening, it is answered once it is committed. */
   | { readonly type: "request"; readonly from: NodeId; readonly request: AttributeRequest }
   /** An update for the coordinator to write. On another node, it only supersedes the update that is held there. */
@@ -45,6 +53,9 @@ export type AttributesInput =
 
 export type AttributesEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
+  | { readonly type: "report"; readonly report: Report }
+  /** The report follows after a commit. */
+  | { readonly type: "report-held"; readonly report: Report }
   /** Valid in this view only. */
   | { readonly type: "change"; readonly request: ChangeRequest };
 
@@ -69,6 +80,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   readonly #held: HeldUpdates;
   /** On the coordinator, by attribute name. */
   readonly #waiting = new Map<string, WaitingAttribute>();
+  readonly #reports = new HeldReports();
   /** One at a time, because each depends on the committed state. */
   #pendingWrite: { readonly request: ChangeRequest; readonly values: readonly WaitingValue[] } | undefined;
   #isCoordinator = false;
@@ -94,9 +106,15 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     switch (input.type) {
       case "tick":
         break;
-      case "own": {
-        const { name, value, dampeningMs } = input;
-        this.#held.add(this.#config.self, { node: this.#ownName, name, value, dampeningMs });
+      case "own":
+        this.#held.add(this.#config.self, this.#updateOf(this.#config.self, { ...input, node: this.#ownName }));
+        break;
+      case "flush":
+        this.#held.flush();
+        break;
+      case "report": {
+        const { from, report } = input;
+        this.#effects.push({ type: this.#reports.hold(from, report) ? "report-held" : "report", report });
         break;
       }
       case "request":
@@ -142,7 +160,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   }
 
   #request(from: NodeId, request: AttributeRequest): void {
-    const { id: requestId, node, name, dampeningMs, increment } = request;
+    const { id: requestId, node, name, dampeningMs } = request;
     const respond = (outcome: RequestOutcome) => this.#send(from, { type: "request-answer", requestId, outcome });
     const [cib, nodeId, reason] = [this.#cib, this.#idOf(node), this.refusal(node)];
     if (cib === undefined || nodeId === undefined || reason !== undefined) {
@@ -150,25 +168,33 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
       return;
     }
 
-    const held = this.#held.value(node, name);
-    const current = held === undefined ? transientAttribute(cib, `${nodeId}`, name) : (held ?? undefined);
-    const value = increment === undefined ? request.value : incremented(current, increment);
+    const update = this.#updateOf(nodeId, request);
+    const { value } = update;
     const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
     const text = sanitizeMessage(dampeningMs > 0 ? `${what} within ${dampeningMs} ms.` : `${what}.`);
 
     const waits = dampeningMs === 0 && !isBugInjected(this.#config, "attribute-ack-before-commit");
-    if (!this.#held.add(nodeId, { node, name, value, dampeningMs }, waits ? { from, requestId, text } : undefined))
+    if (!this.#held.add(nodeId, update, waits ? { from, requestId, text } : undefined))
       respond({ outcome: "refused", ...BUSY });
     else if (!waits) respond({ outcome: "done", text });
     // Without receipts, no commit follows for a value that is there already.
     else this.#held.committed(cib);
   }
 
+  #updateOf(nodeId: NodeId, { node, name, value, dampeningMs, increment }: Write): Update {
+    if (increment === undefined) return { node, name, value, dampeningMs };
+
+    const held = this.#held.value(node, name);
+    const current = held === undefined ? this.#cib && transientAttribute(this.#cib, `${nodeId}`, name) : held;
+    return { node, name, value: incremented(current ?? undefined, increment), dampeningMs };
+  }
+
   #follow(coordinator: Coordinator | undefined): void {
     this.#isCoordinator = coordinator?.id === this.#config.self;
-    // The nodes that hold these updates send them again.
+    // The nodes send their updates and reports again.
     if (!this.#isCoordinator) {
       this.#waiting.clear();
+      this.#reports.clear();
       this.#pendingWrite = undefined;
     }
     this.#held.follow(coordinator);
@@ -191,6 +217,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     waiting.values.set(node, { node, name, value, receipts });
     // An undampened update flushes all pending values of the attribute.
     waiting.dueMs = Math.min(waiting.dueMs, nowMs + dampeningMs);
+    if (dampeningMs === 0) this.#reports.updateReceived(from);
   }
 
   #write(nowMs: number): void {
@@ -198,12 +225,13 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     if (cib === undefined || this.#pendingWrite !== undefined) return;
 
     const values = this.#takeDue(nowMs);
+    this.#reports.writeBegan();
     const edits = values.flatMap(({ node, name, value }): CibEdit | [] => {
       const id = `${this.#idOf(node)}`;
       return (transientAttribute(cib, id, name) ?? null) === value ? [] : (attributeEdit(cib, id, name, value) ?? []);
     });
     if (edits.length === 0) {
-      this.#sendReceipts(values);
+      this.#endWrite(values);
       return;
     }
 
@@ -242,7 +270,12 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
 
     this.#pendingWrite = undefined;
     const refusal = outcome.outcome === "done" ? undefined : { code: outcome.code, reason: outcome.reason };
-    this.#sendReceipts(write.values, refusal);
+    this.#endWrite(write.values, refusal);
+  }
+
+  #endWrite(values: readonly WaitingValue[], refusal?: Receipt["refusal"]): void {
+    this.#sendReceipts(values, refusal);
+    for (const report of this.#reports.writeEnded()) this.#effects.push({ type: "report", report });
   }
 
   #sendReceipts(values: readonly WaitingValue[], refusal?: Receipt["refusal"]): void {

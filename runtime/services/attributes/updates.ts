@@ -88,6 +88,12 @@ export class HeldUpdates {
     else if (held !== undefined && held.receipt === undefined) this.#transmit(held);
   }
 
+  /** Sends the dampened updates again, without dampening. */
+  flush(): void {
+    for (const { nodeId, update } of [...this.#held.values()])
+      if (update.dampeningMs > 0) this.add(nodeId, { ...update, dampeningMs: 0 });
+  }
+
   /** Undefined while no view is established. */
   follow(coordinator: Coordinator | undefined): void {
     this.#coordinator = coordinator;

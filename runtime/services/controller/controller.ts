@@ -166,6 +166,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       case "operations-under-way":
         this.#planning.report(input);
         break;
+      case "result-held":
+        this.#engine.pendingOperations.extendDeadline(input.result.operation.transitionKey);
+        break;
       case "planned":
         this.#planning.planned(input.id, input.plan, this.#context());
         break;

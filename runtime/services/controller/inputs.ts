@@ -13,6 +13,8 @@ export type ControllerInput =
   | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }
+  /** The result has arrived, but waits for the commit of attributes. */
+  | { readonly type: "result-held"; readonly result: OperationResult }
   /** A member's report for the operation sync of a new view. */
   | (ServiceMessage & { readonly type: "operations-under-way" } & { readonly node: NodeId })
   /** `life`: the last incarnation that the fence ended, as far as the fencer knows. */

@@ -215,3 +215,12 @@ describe("a service that a probe finds with earlier parameters", () => {
     assert.deepEqual(rig.actions, []);
   });
 });
+
+it("a dampened attribute that is pending at the stop is kept", () => {
+  const rig = new Rig(3, 2);
+  rig.input(2, { type: "attribute", name: "pingd", value: "2", dampeningMs: 60_000 });
+  rig.stopKeepingServices();
+  rig.comeBack();
+  rig.run(1000);
+  assert.equal(rig.attribute("pingd"), "2");
+});

@@ -11,7 +11,7 @@ import { sameOperation } from "./operations.ts";
 export const OPERATIONS_PER_NODE = 32;
 
 /** A safety net: the node enforces each operation's own timeout. */
-const INHERITED_GRACE_MS = 3_600_000;
+const GRACE_MS = 3_600_000;
 /** The transition number of operations inherited from another coordinator. */
 const NO_TRANSITION = -1;
 
@@ -20,7 +20,7 @@ export interface PendingOperation {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sinceMs: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** The transition and action that the result confirms. */
   transition: number;
   actionId: number;
@@ -48,6 +48,12 @@ export class PendingOperations {
 
   has(transitionKey: string): boolean {
     return this.#pending.has(transitionKey);
+  }
+
+  /** For an operation that has ended. A slow commit must not turn a successful stop into a timeout, and so into a fence. */
+  extendDeadline(transitionKey: string): void {
+    const pending = this.#pending.get(transitionKey);
+    if (pending !== undefined) pending.deadlineMs += GRACE_MS;
   }
 
   /** Requests sent in the previous view may have been lost. */
@@ -157,7 +163,7 @@ export function inheritedOperation(
   incarnation: Incarnation,
   nowMs: number,
 ): PendingOperation {
-  const deadlineMs = nowMs + operation.startDelayMs + operation.timeoutMs + INHERITED_GRACE_MS;
+  const deadlineMs = nowMs + operation.startDelayMs + operation.timeoutMs + GRACE_MS;
   const owner = { transition: NO_TRANSITION, actionId: NO_TRANSITION };
   return { operation, node, incarnation, sinceMs: nowMs, deadlineMs, ...owner, confirmed: true };
 }

@@ -32,7 +32,7 @@ class Harness {
   give(input: AttributesInput): void {
     for (const effect of this.attributes.step(input, this.nowMs)) {
       if (effect.type === "change") this.changes.push(effect.request);
-      else this.sent.push(effect);
+      else if (effect.type === "send") this.sent.push(effect);
     }
   }
 
