@@ -132,3 +132,14 @@ test("a request without an answer times out", () => {
   cluster.run(ATTRIBUTE_TIMEOUT_MS + 100);
   assert.equal(answer(), "timeout");
 });
+
+test("attributes whose names differ only outside ASCII do not replace each other", () => {
+  const cluster = running();
+  const names = ["master-база", "master-сайт"];
+  for (const name of names) set(cluster, 2, name, { name });
+  cluster.run(100);
+  assert.deepEqual(
+    names.map((name) => transientAttribute(cluster.node(1).machine.cib, "2", name)),
+    names,
+  );
+});
