@@ -29,14 +29,14 @@ export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPrev
 }
 
 /** The review of a change that follows the step `first`. It is planned again, from the state that the step leaves. */
-export function reviewAfterStep(
+export async function reviewAfterStep(
   first: ReviewedPreview,
   alone: ReviewedPreview,
-  edit: (cib: Element) => EditResult,
-): ReviewedPreview {
+  edit: (cib: Element) => EditResult | Promise<EditResult>,
+): Promise<ReviewedPreview> {
   if (first.edits.length === 0) return { ...alone, ...combined(first, alone) };
   const between = settledCib(first.after);
-  const edited = applyEdits(between, orThrow(edit(between)).edits);
+  const edited = applyEdits(between, orThrow(await edit(between)).edits);
   if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
   const { actions } = planChange(between, edited.cib);
   const risks = risksOf({ before: alone.before, after: edited.cib });

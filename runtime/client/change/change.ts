@@ -30,7 +30,7 @@ const MAX_BACKOFF_MS = 500;
 export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
 
 export interface ChangeSpec {
-  readonly edit: (cib: Element) => EditResult;
+  readonly edit: (cib: Element) => EditResult | Promise<EditResult>;
   readonly check?: Check | undefined;
   /** What `settled` requires besides the completion of the planned actions. Gets the CIB before the change. */
   readonly goal?: (cib: Element) => Goal | undefined;
@@ -69,7 +69,7 @@ export class Change {
   async #compute(): Promise<Draft> {
     const { base, edit, check, forceRemoval, warnings = [], secrets = [] } = this.#spec;
     const { version, cib } = base ?? (await queryCib(this.#session));
-    const draft = { ...orThrow(edit(cib)), version, before: cib, after: cib, warnings, secrets };
+    const draft = { ...orThrow(await edit(cib)), version, before: cib, after: cib, warnings, secrets };
     if (draft.edits.length === 0) return draft;
     const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);

@@ -5,6 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
+import { withoutAgentNames } from "../../model/records/agent-values.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -61,7 +62,9 @@ export async function readUndisturbedBase(
   if (changes.at(-1)?.version.epoch !== epoch) return undefined;
   for (const { number } of changes.filter((change) => !isByAgent(change))) {
     const [before, after] = [await readDocument(connection, number - 1), await readDocument(connection, number)];
-    if (!differsOnlyInRecords(before, after)) return undefined;
+    if (differsOnlyInRecords(before, after)) continue;
+    // A database's hook writes through sudo, and so as an operator.
+    if (!differsOnlyInRecords(withoutAgentNames(before), withoutAgentNames(after))) return undefined;
   }
   return document;
 }

@@ -2,7 +2,7 @@
 // such as "this replica is current", and an older one could get the wrong replica promoted.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { elementAt, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { isWritable, OPTION_SETS } from "../as-code/state.ts";
@@ -69,6 +69,15 @@ export function keepAgentValues(wanted: Element, running: Element, base: Element
     if (textOf(present) !== textOf(given)) kept.push(known.pair.attributes["name"] ?? "");
   }
   return { cib, kept };
+}
+
+/** Without the values that well-known agents write, and without empty sets. */
+export function withoutAgentNames(parent: Element): Element {
+  const children = parent.children
+    .filter(({ name, attributes }) => name !== "nvpair" || !isAgentName(attributes["name"] ?? ""))
+    .map(withoutAgentNames)
+    .filter((child) => !OPTION_SETS.has(child.name) || child.children.length > 0 || "id-ref" in child.attributes);
+  return withChildren(parent, children);
 }
 
 function restoringEdits(cib: Element, set: CibPath, present: Value | undefined, given: Value | undefined): CibEdit[] {

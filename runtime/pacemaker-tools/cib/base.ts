@@ -1,10 +1,11 @@
 // Finds the version of the cluster's CIB from which an input was made, and checks what has changed since. A replacement cannot be merged with a
 // concurrent change, and Pacemaker silently undoes that.
 
-import { readDocument, readDocumentOfVersion, readHistory } from "../../client/cib/history.ts";
+import { readDocument, readDocumentOfVersion, readHistory, readUndisturbedBase } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { configurationOf, rebase, withConfiguration } from "../../kernel/cib/rebase.ts";
 import { compareVersions, formatLastWritten, formatVersion, versionOf } from "../../kernel/cib/version.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
@@ -13,7 +14,7 @@ import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { callFailed } from "./failures.ts";
 import { requireVersion } from "./patch.ts";
 import { withoutRecords } from "./presentation.ts";
-import { type CibRequest, requireNotOlder } from "./request.ts";
+import { type CibRequest, requireNotOlder, transformed } from "./request.ts";
 import { summarize } from "./summary.ts";
 
 /** The coordinator writes these at each change. A tool that changes a file raises its epoch, but leaves them. */
@@ -41,6 +42,22 @@ export async function findBase(session: Session, { origin, source }: CibRequest)
   if (only === undefined || other !== undefined) return undefined;
   // A change that was too large for the history hides the versions before it.
   return readDocument(session, only.number).catch(() => undefined);
+}
+
+/** True if the configuration has changed since `base`, but by no operator. The history knows that of every change, also of one that leaves no mark. */
+export async function isUndisturbed(session: Session, base: Element, stored: Element): Promise<boolean> {
+  const version = versionOf(base);
+  if (compareEpochs(version, versionOf(stored)) === 0) return false;
+  return (await readUndisturbedBase(session, version, stored)) !== undefined;
+}
+
+/** The request's result with the changes since `base`; undefined if both write the same element. Both CIBs are as cibadmin shows them. */
+export function mergedResult(shown: Element, request: CibRequest, base: Element): Element | undefined {
+  if (request.kind === "replace" && request.force) return transformed(shown, request);
+
+  const wanted = transformed(withConfiguration(shown, configurationOf(base)), request);
+  const rebased = rebase({ base, wanted, head: shown }, []);
+  return "conflict" in rebased ? undefined : withConfiguration(wanted, rebased.configuration);
 }
 
 /** Returns a warning if the input may undo what operators have changed since `base`. @throws ToolError where that cannot be intended */

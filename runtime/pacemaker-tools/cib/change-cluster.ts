@@ -16,7 +16,7 @@ import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { changesOnlyDrbdFences, keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { type KeptState, recordName, safetyChanges } from "../../model/records/safety-state.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
-import { checkOutdated, epochsOf, findBase, refuseUnseenDeletions } from "./base.ts";
+import { checkOutdated, epochsOf, findBase, isUndisturbed, mergedResult, refuseUnseenDeletions } from "./base.ts";
 import { callFailed } from "./failures.ts";
 import {
   toStored,
@@ -52,8 +52,9 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   const facts = { request, clusterName: session.hello.cluster, members, base };
   let last: Computed | undefined;
   const change = new Change(session, {
-    edit: (stored) => {
-      last = compute(stored, facts);
+    edit: async (stored) => {
+      const merges = base !== undefined && (await isUndisturbed(session, base, stored));
+      last = compute(stored, facts, merges ? base : undefined);
       return last;
     },
     force: request.force,
@@ -70,11 +71,14 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   for (const text of [...notes, ...warnings, ...deferred]) warn(text);
 }
 
-function compute(stored: Element, facts: Facts): Computed {
+/** `undisturbed`: the base, if only agents and the cluster have written since. */
+function compute(stored: Element, facts: Facts, undisturbed: Element | undefined): Computed {
   const { request, clusterName } = facts;
-  const shown = withFrontEndDeviceTypes(withoutRecords(withClusterProperties(stored, clusterName)));
-  const notes = checkOutdated(stored, request, facts.base);
-  const result = transformed(shown, request);
+  const show = (cib: Element) => withFrontEndDeviceTypes(withoutRecords(withClusterProperties(cib, clusterName)));
+  const shown = show(stored);
+  const merged = undisturbed && mergedResult(shown, request, show(undisturbed));
+  const notes = merged === undefined ? checkOutdated(stored, request, facts.base) : [];
+  const result = merged ?? transformed(shown, request);
   // The status section of a whole CIB is a snapshot, not a request.
   const wanted = request.origin?.isWhole ? withChildren(result, [configurationOf(result), statusOf(shown)]) : result;
   const { attributes, edits: statusEdits } = statusChanges(shown, wanted);

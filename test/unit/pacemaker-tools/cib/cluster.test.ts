@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { type TestContext, test } from "node:test";
+import { recordedWho } from "../../../../runtime/client/caller.ts";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { agentAuthor } from "../../../../runtime/kernel/cib/authors.ts";
 import { childNamed, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
 import { CIB_TEXT, FakeNode, NOON_EPOCH_MS } from "../../cli/fake-node.ts";
@@ -38,6 +40,11 @@ async function start(t: TestContext) {
       const { code, err } = await cibadmin(line, input);
       assert.equal(code, 0, err);
       return err;
+    },
+    /** Records the last change as an agent's. */
+    blameAgent: () => {
+      const who = recordedWho(agentAuthor("database", "n1"));
+      node.history = node.history.map((change) => (change === node.history.at(-1) ? { ...change, who } : change));
     },
   };
 }
@@ -123,6 +130,40 @@ test("what an agent writes meanwhile survives a replacement, unless the operator
   assert.match(stored(), /value="b1".*value="behind".*name="new".*id="x"/);
   await must(REPLACE, (await query()).replace('"behind"', '"chosen"'));
   assert.match(stored(), /value="chosen"/);
+});
+
+for (const line of [REPLACE, "-R -p", "-P -p"]) {
+  test(`${line} merges with agents' changes that leave no mark, unless it writes the same element`, async (t) => {
+    const { query, patch, must, cibadmin, stored, blameAgent } = await start(t);
+    const before = await query();
+    const input = async (after: string) => (line === "-P -p" ? await patch(before, after) : after);
+    await must("-M -p", '<op id="web-monitor" description="agent"/>');
+    blameAgent();
+    await must("-C -o constraints -p", '<rsc_location id="cli-ban-web" rsc="web" node="n2" score="-INFINITY"/>');
+    blameAgent();
+    // The hook of a database, through sudo.
+    await must(
+      "-M -c -p",
+      `<instance_attributes id="nodes-2">${pair("h", "hana_db_site_srHook_A", "SOK")}</instance_attributes>`,
+    );
+
+    const conflicting = before.replace('id="web-monitor"', 'id="web-monitor" description="operator"');
+    assert.equal((await cibadmin(line, await input(conflicting))).code, 103);
+    assert.equal(await must(line, await input(withResource(before, "x"))), "");
+    assert.match(stored(), /value="SOK".*description="agent".*id="x".*cli-ban-web/);
+  });
+}
+
+test("`systole cib apply` keeps what the hook of a database has written through sudo", async (t) => {
+  const { node, query, must, stored } = await start(t);
+  const file = temporaryFiles(t)("cib.xml", withResource((await node.run("cib query")).out, "x"));
+  await must(
+    REPLACE,
+    (await query()).replace('<nvpair id="systole-agent-s"', `${pair("h", "hana_db_glob_srHook", "SFAIL")}$&`),
+  );
+
+  assert.equal((await node.run(`cib apply ${file}`)).code, 0);
+  assert.match(stored(), /value="SFAIL".*id="x"/);
 });
 
 test("a section of unknown age keeps the agents' values, with a warning", async (t) => {
