@@ -60,7 +60,7 @@ async function settle({ coordinator, victim, resources }: Omit<Lab, "browser" | 
 
 /** Installs an observer, and returns the function that waits for the time of the first frame after `condition` has become true. */
 async function observe(page: Page, condition: string, install: "evaluate" | "addInitScript" = "evaluate") {
-  await page[install](`{
+  const script = `{
     window.shownEpochMs = undefined;
     const observer = new MutationObserver(() => {
       if (!(${condition})) return;
@@ -68,7 +68,8 @@ async function observe(page: Page, condition: string, install: "evaluate" | "add
       requestAnimationFrame(() => setTimeout(() => { window.shownEpochMs = Date.now(); }));
     });
     observer.observe(document, { subtree: true, childList: true, characterData: true });
-  }`);
+  }`;
+  await (install === "evaluate" ? page.evaluate(script) : page.addInitScript(script));
   return async (): Promise<number> => {
     const shown = () => page.evaluate<number | undefined>("window.shownEpochMs");
     return await eventually(shown, condition, { timeoutMs: TIMEOUT_MS });

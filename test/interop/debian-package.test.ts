@@ -197,25 +197,27 @@ test("lintian finds no error", { skip: requires({ dpkg: "dpkg", lintian: "lintia
 });
 
 /** The Debian package with this program. dpkg knows a file by the path from before /usr was merged. */
-function packageOf(program) {
+function packageOf(program: string): string | undefined {
   const paths = ["/bin", "/sbin", "/usr/bin", "/usr/sbin"].map((directory) => join(directory, program));
   return spawnSync("dpkg-query", ["--search", ...paths], { encoding: "utf8" }).stdout.match(/^[\w.+-]+(?=: )/m)?.[0];
 }
 
 test("the package depends on what the bundled plugins run", { skip: requires({ dpkg: "dpkg" }) }, async () => {
-  const programs = new Set();
-  for (const kind of ["resource-agent", "fence-device"])
+  const programs = new Set<string>();
+  for (const kind of ["resource-agent", "fence-device"] as const)
     for (const name of bundledFiles(kind).keys()) {
-      const { run = [], daemon = [] } = (await bundledManifest({ kind, name })).permissions;
-      for (const line of [...run, ...daemon]) programs.add(line.split(" ")[0]);
+      const manifest = await bundledManifest({ kind, name });
+      assert.ok(typeof manifest !== "string");
+      const { run = [], daemon = [] } = manifest.permissions;
+      for (const line of [...run, ...daemon]) programs.add(line.split(" ")[0] ?? "");
     }
   // A program that is a parameter is the service itself.
   const fixed = [...programs].filter((program) => !program.includes("{"));
   assert.ok(fixed.includes("arping"));
-  const isEssential = (name) =>
+  const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
   // A machine without systemd or libvirt does not need their plugins either.
-  const optional = { systemctl: "systemd", virsh: "libvirt-clients" };
+  const optional: Readonly<Record<string, string>> = { systemctl: "systemd", virsh: "libvirt-clients" };
   for (const program of fixed) {
     const name = optional[program] ?? packageOf(program);
     assert.ok(name !== undefined, `${program} is not installed`);

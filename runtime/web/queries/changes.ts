@@ -13,7 +13,7 @@ const closed = { additionalProperties: false } as const;
 
 export type PastChange = ReturnType<typeof pastChange>;
 
-function pastChange({ number, version, who, why, epochMs }: HistoryEntry) {
+export function pastChange({ number, version, who, why, epochMs }: HistoryEntry) {
   const reason = plainText(joinLines(why));
   return { number, epochMs, version: formatVersion(version), reason, ...splitWho(plainText(who)) };
 }

@@ -214,7 +214,7 @@ export class FakeNode {
     const onError = (error: unknown): void => {
       throw error;
     };
-    const options = { path: node.socket, hello, handlers: node.#handlers(), events: node.events, onError };
+    const options = { path: node.socket, hello, handlers: node.handlers(), events: node.events, onError };
     const server = await openApiServer(options);
     node.#close = () => server.close();
     node.events.add({
@@ -271,7 +271,7 @@ export class FakeNode {
     return { cib: durableDocument(this.cib), position, recentRequests: [], history: this.history };
   }
 
-  #handlers(): ApiHandlers {
+  handlers(): ApiHandlers {
     return {
       status: () => this.editStatus(this.#status()),
       overview: () => this.editOverview(statusOfReport(this.#status())),

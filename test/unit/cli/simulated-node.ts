@@ -9,7 +9,6 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest } from "../../../runtime/kernel/messages.ts";
-import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import type { NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { Cluster, EPOCH_MS } from "../services/cluster.ts";
 import { type CommandResult, FakeNode, systole } from "./fake-node.ts";
@@ -58,11 +57,8 @@ export class FaultyCluster extends Cluster {
 export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(line: string) => Promise<CommandResult>> {
   const fake = await FakeNode.start();
   const client = await connectApi(fake.socket);
-  const forwarded = Object.fromEntries(
-    Object.keys(API).map((method) => [method, (params: never) => client.call(method as ApiMethod, params)]),
-  );
   const handlers: ApiHandlers = {
-    ...forwarded,
+    ...fake.handlers(),
     async status() {
       cluster.run(500);
       fake.events.changed();

@@ -72,11 +72,11 @@ describe("sizes", () => {
     const problems = new Problems();
     const errors = (): string[] =>
       problems.list().flatMap(({ severity, code }) => (severity === "error" ? [code] : []));
-    for (let count = 0; count < MAX_WARNINGS + 5; count += 1) problems.add("warning", "harmless", place, "");
+    for (let count = 0; count < MAX_WARNINGS + 5; count += 1) problems.add("warning", "unknown-option", place, "");
     assert.deepEqual(errors(), []);
     assert.equal(problems.list().length, MAX_WARNINGS + 1);
-    problems.add("error", "real", place, "");
-    assert.deepEqual(errors(), ["real"]);
+    problems.add("error", "duplicate-id", place, "");
+    assert.deepEqual(errors(), ["duplicate-id"]);
   });
 
   test("no suggestions are computed for omitted problems", () => {

@@ -2,26 +2,37 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { recordResult } from "../../../runtime/services/executor/history.ts";
 
-const digest = ({ parameters }) => md5Hex(JSON.stringify(parameters));
+const digest = ({ parameters }: { readonly parameters: object }) => md5Hex(JSON.stringify(parameters));
 
-function historyAfter(...steps) {
+function historyAfter(...steps: (readonly [action: string, size: string])[]) {
   const resource = { id: "db", class: "ocf", provider: "systole", type: "stateful" };
-  const history = steps.reduce((previous, [action, size], at) => {
+  const history = steps.reduce<Element | undefined>((previous, [action, size], at) => {
     const transitionKey = `${at}:1:0:uuid`;
-    const operation = { resource, action, intervalMs: 0, parameters: { size }, meta: {}, transitionKey };
+    const operation = {
+      resource,
+      action,
+      intervalMs: 0,
+      parameters: { size },
+      meta: {},
+      transitionKey,
+      operationKey: "",
+      timeoutMs: 0,
+      startDelayMs: 0,
+    };
     const times = { startedEpochMs: 0, execTimeMs: 0, queueTimeMs: 0 };
     return recordResult(
       previous,
-      { operation, status: "done", rc: 0, reason: "", callId: at + 1, ...times },
+      { operation, status: "done", rc: 0, reason: "", callId: at + 1, node: 1, incarnation: 1, ...times },
       "n1",
       digest,
     );
   }, undefined);
-  return history.children.map(({ attributes }) => [
-    attributes.operation,
+  return history?.children.map(({ attributes }) => [
+    attributes["operation"],
     attributes["call-id"],
     attributes["op-digest"],
   ]);

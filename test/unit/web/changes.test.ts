@@ -2,12 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changes } from "../../../runtime/web/queries/changes.ts";
+import { pastChange } from "../../../runtime/web/queries/changes.ts";
 
-test("a reason of several lines becomes one line, and other control characters are replaced", async () => {
+test("a reason of several lines becomes one line, and other control characters are replaced", () => {
   const version = { adminEpoch: 0, epoch: 2, numUpdates: 0 };
   const entry = { number: 1, epochMs: 0, version, who: "root", why: "a starts.\nb starts.\u001b" };
-  const cluster = { cib: { history: async () => [entry] } };
-  const [change] = await changes.run(cluster, {});
-  assert.equal(change?.reason, "a starts. b starts.\ufffd");
+  assert.equal(pastChange(entry).reason, "a starts. b starts.\ufffd");
 });

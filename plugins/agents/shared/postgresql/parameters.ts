@@ -11,7 +11,7 @@ export interface Parameters extends ReplicationParameters {
   readonly configuration?: string;
   readonly port: number;
   readonly socket: string;
-  readonly addresses: readonly string[];
+  readonly addresses: string[];
   readonly synchronous?: "on" | "preferred" | "off";
   readonly user: string;
   readonly killAfter: number;

@@ -7,7 +7,7 @@ import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replicat
 export interface Parameters extends ReplicationParameters {
   readonly configuration: string;
   readonly port: number;
-  readonly addresses: readonly string[];
+  readonly addresses: string[];
   readonly password?: string;
   readonly tlsCa?: string;
   readonly user: string;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
+import { isRecord } from "../../../../runtime/kernel/objects.ts";
 import { guestProgram, NOBODY } from "../../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestSession } from "../../../../runtime/plugin-host/sandbox/session.ts";
 
@@ -15,9 +16,10 @@ test("a slow machine gives a plugin more time to load", {
   skip: process.platform === "linux" ? false : "missing: /proc",
 }, async (t) => {
   const program = await guestProgram(undefined, { uid: NOBODY, gid: NOBODY, heapMiB: 128, wall: false });
-  const command = ["/bin/bash", "-c", SLOW_START, "slow", ...program.command];
+  const command = ["/bin/bash", "-c", SLOW_START, "slow", ...program.command] as const;
   const session = new GuestSession({ ...program, command }, tmpdir(), { log() {}, ended() {} });
   t.after(() => session.close());
   const answer = await session.load({ name: "slow", source: SLOW_PLUGIN, kinds: ["slow"], apis: [1] });
-  assert.equal(answer.summary.kind, "slow");
+  assert.ok(isRecord(answer) && isRecord(answer["summary"]));
+  assert.equal(answer["summary"]["kind"], "slow");
 });

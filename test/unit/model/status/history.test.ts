@@ -23,7 +23,7 @@ function statusAfter(...calls: Call[]) {
       parameters: {},
       meta: {},
     };
-    const begun = { operation, node: "n1", incarnation: 1, startedEpochMs: 1000 * (index + 1) };
+    const begun = { operation, node: 1, incarnation: 1, startedEpochMs: 1000 * (index + 1) };
     history = recordPending(history, begun, "n1", () => "");
     if (rc === undefined) continue;
 

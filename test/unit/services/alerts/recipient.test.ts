@@ -21,6 +21,7 @@ const SINK: Sink = {
   timestampFormat: "%T",
   kinds: new Set(["node"]),
   attributes: undefined,
+  failuresOnly: false,
 };
 
 function alert(sequence: number): Alert {

@@ -10,7 +10,7 @@ const FAILED = { outcome: "state", state: "failed", reason: "exit-code" } as con
 
 function stepAfter(action: "start" | "stop", act: AgentOutcome, read: AgentOutcome): string {
   const operation = { resource: RESOURCE, action, intervalMs: 0, timeoutMs: 60_000, parameters: {}, meta: {} };
-  const run = new OperationRun(operation, false, 0);
+  const run = new OperationRun({ ...operation, transitionKey: "", operationKey: "", startDelayMs: 0 }, false, 0);
   run.begin({ rc: 7, atMs: 0 }, 0);
   run.outcome(act, 1);
   const next = run.outcome(read, 2);

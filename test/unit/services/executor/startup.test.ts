@@ -1,37 +1,57 @@
 // The time in which a plugin's sandbox starts is no part of an operation's timeout: the plugin host and the executor's run together, on virtual time.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
+import type { CallPlan, Planners } from "../../../../runtime/plugin-host/calls/calls.ts";
 import { deferringStartup } from "../../../../runtime/plugin-host/calls/startup.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import type { AgentCall, AgentOutcome, DeviceCall } from "../../../../runtime/services/calls.ts";
 import { agentCall, MAX_STARTUP_MS, OperationRun } from "../../../../runtime/services/executor/run.ts";
 
 const TIMEOUT_MS = 5_000;
 const STEP_MS = 10;
 const RESOURCE = { id: "web", class: "ocf", provider: "systole", type: "nginx" };
+const CALL = { resource: RESOURCE, intervalMs: 0, timeoutMs: TIMEOUT_MS, parameters: {}, meta: {} };
+const DONE = { outcome: "done" } as const;
+
+const unexpected = (): never => assert.fail();
 
 /** Planners of a host whose plugin is loaded after `startupMs`, and then does what it is asked at once. */
-function slowHost(t, startupMs) {
+function slowHost(t: TestContext, startupMs: number) {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
-  const loaded = new Promise((resolve) => setTimeout(resolve, startupMs));
-  const performed = [];
-  let state = "stopped";
-  const plan = ({ verb, timeoutMs }) => ({
+  const loaded = new Promise<never>((resolve) => setTimeout(resolve, startupMs));
+  const performed: { verb: string; timeoutMs: number }[] = [];
+  const plan = <Outcome>({ verb, timeoutMs }: AgentCall | DeviceCall, outcome: Outcome): CallPlan<Outcome> => ({
+    subject: "web",
     plugin: "nginx",
     async perform() {
       await loaded;
       performed.push({ verb, timeoutMs });
-      if (verb === "start") state = "running";
-      return verb === "monitor" ? { outcome: "state", state } : { outcome: "done" };
+      return outcome;
     },
+    failed: unexpected,
+    timedOut: unexpected,
+    aborted: unexpected,
   });
-  const planners = deferringStartup({ "resource-agent": plan, "fence-device": plan }, { load: () => loaded });
-  return { planners, performed };
+
+  const state = () => (performed.some(({ verb }) => verb === "start") ? "running" : "stopped");
+  const direct: Planners = {
+    "resource-agent": (call) =>
+      plan<AgentOutcome>(call, call.verb === "monitor" ? { outcome: "state", state: state() } : DONE),
+    "fence-device": (call) => plan(call, DONE),
+    alert: unexpected,
+    arbiter: unexpected,
+  };
+  return { planners: deferringStartup(direct, { load: () => loaded }), performed };
 }
 
 /** The outcome, or undefined if there is none by `untilMs`. */
-async function outcomeOf(t, plan, untilMs) {
-  let outcome: unknown;
+async function outcomeOf<Outcome>(
+  t: TestContext,
+  plan: CallPlan<Outcome>,
+  untilMs: number,
+): Promise<Outcome | undefined> {
+  let outcome: Outcome | undefined;
   plan.perform(new Lifetime()).then((answer) => {
     outcome = answer;
   });
@@ -42,8 +62,8 @@ async function outcomeOf(t, plan, untilMs) {
   return outcome;
 }
 
-async function perform(t, planners, action) {
-  const operation = { resource: RESOURCE, action, intervalMs: 0, timeoutMs: TIMEOUT_MS, parameters: {}, meta: {} };
+async function perform(t: TestContext, planners: Planners, action: "monitor" | "start") {
+  const operation = { ...CALL, action, transitionKey: "", operationKey: "", startDelayMs: 0 };
   const run = new OperationRun(operation, false, Date.now());
   for (let next = run.begin({ rc: 7, atMs: 0 }, Date.now()); ; ) {
     if (next.next === "end") return next.exit;
@@ -78,9 +98,16 @@ test("a sandbox that never starts ends the operation", async (t) => {
 
 test("the check of a fence device is deferred; a fence and an operator's action are not", async (t) => {
   const { planners } = slowHost(t, 10 * TIMEOUT_MS);
-  const device = (verb) => planners["fence-device"]({ device: { type: "systole:ipmi" }, verb, timeoutMs: TIMEOUT_MS });
-  const action = planners["resource-agent"]({ resource: RESOURCE, verb: "action", timeoutMs: TIMEOUT_MS });
-  assert.equal((await outcomeOf(t, device("check"), Date.now() + TIMEOUT_MS)).isStarting, true);
+  const device = (verb: DeviceCall["verb"]) =>
+    planners["fence-device"]({
+      id: 1,
+      device: { id: "bmc", type: "systole:ipmi", parameters: {} },
+      verb,
+      timeoutMs: TIMEOUT_MS,
+    });
+  const action = planners["resource-agent"]({ ...CALL, id: 2, verb: "action" });
+  const checked = await outcomeOf(t, device("check"), Date.now() + TIMEOUT_MS);
+  assert.ok(checked !== undefined && "isStarting" in checked && checked.isStarting === true);
   assert.equal(await outcomeOf(t, device("setPower"), Date.now() + TIMEOUT_MS), undefined);
   assert.equal(await outcomeOf(t, action, Date.now() + TIMEOUT_MS), undefined);
 });
