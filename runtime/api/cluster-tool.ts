@@ -154,7 +154,7 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
     pendingAttribute: (name) => host.pendingAttribute(name),
     setAttribute: async (node, name, value, dampeningMs, increment) => {
       const invalid = validateAttributeName(name);
-      if (invalid !== undefined) throw refused({ relayed: "bad-value" }, invalid);
+      if (invalid !== undefined) throw refused("bad-value", invalid);
 
       // An agent need not wait: the node resends the update until it is committed, and the operation's result does not overtake it.
       if (node === config.self.name && (agent !== undefined || !quorate))

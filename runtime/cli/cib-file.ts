@@ -81,7 +81,7 @@ function decode(bytes: Uint8Array, file: string): string {
   try {
     return readText(bytes, MAX_CIB_FILE_BYTES);
   } catch (error) {
-    if (error instanceof TextError) throw invalidData({ relayed: error.code }, `${displayName(file)} ${error.message}`);
+    if (error instanceof TextError) throw invalidData(error.code, `${displayName(file)} ${error.message}`);
     throw error;
   }
 }
@@ -93,7 +93,7 @@ function parse(text: string, file: string): Element {
     if (!(error instanceof XmlError)) throw error;
     const foreign = foreignFile(text);
     if (foreign !== undefined) throw invalidData("not-a-cib", `${displayName(file)} is ${foreign}.`);
-    throw invalidData({ relayed: error.code }, `${displayName(file)}, ${error.message}`);
+    throw invalidData(error.code, `${displayName(file)}, ${error.message}`);
   }
 }
 

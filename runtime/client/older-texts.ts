@@ -4,3 +4,8 @@
 export function advisesRecoveryByText(reason: string): boolean {
   return reason.includes("systole cib recover --accept-loss");
 }
+
+/** For the answer to a cleanup without `skipped`. */
+export function skippedByText(text: string): readonly string[] {
+  return /Not probed again.*/.exec(text) ?? [];
+}

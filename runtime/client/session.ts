@@ -45,9 +45,14 @@ export type ServiceRequest = WithoutSender<ApiParams<"request">["request"]>;
 
 /** Sends a request to the cluster's services, and returns the text of the response. */
 export async function sendRequest(session: Session, body: ServiceRequest, signal?: AbortSignal): Promise<string> {
+  return (await requestOutcome(session, body, signal)).text;
+}
+
+/** Like `sendRequest`, with all members of the answer. */
+export async function requestOutcome(session: Session, body: ServiceRequest, signal?: AbortSignal) {
   const request = { ...body, id: randomUUID(), who: session.who };
   const outcome = await session.call("request", { request }, given({ signal }));
-  if (outcome.outcome !== "refused") return outcome.text;
+  if (outcome.outcome !== "refused") return outcome;
   const mayBeDone = outcome.code === "coordinator-changed" || outcome.code === "timeout";
   throw refused({ relayed: outcome.code }, mayBeDone ? outcome.reason : `Not done: ${outcome.reason}`);
 }

@@ -119,12 +119,14 @@ export const ERROR_CODES = {
   "no-clone": ["failed", "The resource is not cloned."],
   overlap: ["failed", "A later change conflicts with the change to undo."],
   protected: ["failed", "The change touches data that only the cluster may write."],
+  "config-voters": ["failed", "The change of the voters could cause a split brain."],
   "bad-edit": ["failed", "An edit is malformed or does not apply to the CIB."],
   // Refusals by the cluster
   refused: ["failed", "The cluster refused the request with a code that this release does not know."],
   "bad-id": ["failed", "The request id is invalid."],
   "bad-value": ["failed", "A value in the request is invalid."],
   stale: ["failed", "The configuration changed concurrently."],
+  "record-differs": ["failed", "The shared record of a resource is not what its agent expected."],
   busy: ["failed", "Too many requests are pending."],
   unavailable: ["failed", "The cluster has not formed a view, so the change was not submitted."],
   unknown: ["unavailable", "It is unknown whether the change was committed."],
@@ -245,3 +247,33 @@ export const ERROR_CODES = {
 } as const satisfies Readonly<Record<string, ErrorEntry>>;
 
 export type ErrorCode = keyof typeof ERROR_CODES;
+
+/** Codes that only validation gives a problem. */
+export const WARNING_CODES = [
+  "clone-member",
+  "comma-between-nodes",
+  "duplicate-level",
+  "duplicate-option",
+  "missing-section",
+  "never-holds",
+  "no-fence-device",
+  "order-cycle",
+  "program-missing",
+  "remote-in-group",
+  "self-reference",
+  "shared-plug",
+  "too-many-problems",
+  "two-nodes",
+  "unknown-option",
+  "unknown-setting",
+  "unknown-tagged",
+  "unused-capacity",
+  "watchdog-unusable",
+] as const;
+
+export type ProblemCode = ErrorCode | (typeof WARNING_CODES)[number];
+
+/** A code that another node has sent, which may run a newer release. No literal has this type, so only a listed code can be written. */
+type ReceivedCode = string & { readonly isReceived: true };
+
+export type RefusalCode = ProblemCode | ReceivedCode;

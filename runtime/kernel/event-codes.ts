@@ -172,6 +172,7 @@ export const EVENT_CODES = [
   // Only in the log
   "access",
   "audit",
+  "bug",
   "clock-set",
   "ended",
   "file-helper",
@@ -179,6 +180,7 @@ export const EVENT_CODES = [
   "invited",
   "log-reopened",
   "metrics",
+  "ordinary-priority",
   "panic",
   "planner",
   "priority-denied",
@@ -190,3 +192,6 @@ export const EVENT_CODES = [
 
 /** A code that this release gives an event. One that is read from a file or from another node is any string. */
 export type EventCode = (typeof EVENT_CODES)[number] | ErrorCode;
+
+/** A listed code, or one of the two kinds whose codes others choose: the configuration names operations, and the operating system a disk's errors. */
+export type EventCoding = { readonly code: EventCode } | { readonly kind: "operation" | "disk"; readonly code: string };

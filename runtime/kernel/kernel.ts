@@ -29,6 +29,7 @@ import { requestForLevel } from "./cib/precondition.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
+import type { EventCode } from "./event-codes.ts";
 import { isBugInjected } from "./injected-bug.ts";
 import { earliest } from "./machine.ts";
 import { type ChainPosition, compareViewIds, coordinatorOf, type NodeId, type View } from "./membership/view.ts";
@@ -58,6 +59,8 @@ const MAX_LOOPBACK_MESSAGES = 100_000;
 export function createKernel(config: KernelConfig, initial: KernelInitial): Kernel {
   return new NodeKernel(config, initial);
 }
+
+type Failure = { readonly code: EventCode; readonly text: string } | Extract<KernelInput, { type: "persist-failed" }>;
 
 class NodeKernel implements Kernel {
   dropped = 0;
@@ -96,8 +99,8 @@ class NodeKernel implements Kernel {
       send: (to, message) => this.#send(to, message),
       emit: (effect) => this.#emit(effect),
       callArbiter: (id, call, timeoutMs) => this.#emit({ type: "arbiter-call", id, call, timeoutMs }),
-      selfTerminate: (code, text) => this.#selfTerminate(code, text),
-      refuse: (code, text) => this.#selfTerminate(code, text, { leavesCleanly: true }),
+      selfTerminate: (code, text) => this.#selfTerminate({ code, text }),
+      refuse: (code, text) => this.#selfTerminate({ code, text }, { leavesCleanly: true }),
       fallBehind: (text) => this.#fallBehind(text),
     };
   }
@@ -147,7 +150,7 @@ class NodeKernel implements Kernel {
         this.#persisted(input.id);
         break;
       case "persist-failed":
-        this.#selfTerminate(input.code, input.text);
+        this.#selfTerminate(input);
         break;
       case "change":
         this.#submit(input.request, input.thisViewOnly === true);
@@ -189,7 +192,7 @@ class NodeKernel implements Kernel {
     this.#effects.push(effect);
   }
 
-  #selfTerminate(code: string, text: string, how: { readonly leavesCleanly?: true } = {}): void {
+  #selfTerminate({ code, text }: Failure, how: { readonly leavesCleanly?: true } = {}): void {
     if (this.#stopped) return;
     for (const effect of this.#pendingChanges.abortAll(`This node leaves the cluster (${code}).`)) this.#emit(effect);
     this.#emit({ type: "self-terminate", code, text, ...how });
@@ -202,10 +205,10 @@ class NodeKernel implements Kernel {
     const again = this.#nowMs - this.#fellBehindMs < FALL_BEHIND_AGAIN_MS;
     this.#fellBehindMs = this.#nowMs;
     if (again) {
-      this.#selfTerminate(
-        "diverged",
-        `${text} This came back within a minute, so this node must stop. Start it again.`,
-      );
+      this.#selfTerminate({
+        code: "diverged",
+        text: `${text} This came back within a minute, so this node must stop. Start it again.`,
+      });
       return;
     }
     this.#emit({ type: "note", code: "fell-behind", text: `${text} This node resynchronizes its CIB.` });
@@ -386,7 +389,7 @@ class NodeKernel implements Kernel {
       const text =
         `The disk has not stored a change within ${this.#persistTimeoutMs} ms, so this node leaves the cluster and stops: ` +
         `it would delay all other nodes. Check the disk of its state directory, then start it again.`;
-      this.#selfTerminate("persist-timeout", text);
+      this.#selfTerminate({ code: "persist-timeout", text });
       return;
     }
     for (const effect of this.#pendingChanges.expire(this.#nowMs)) this.#emit(effect);

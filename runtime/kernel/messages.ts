@@ -8,6 +8,7 @@
 // A non-primary view skips promise and adoption. A confirmed fence can make it primary later, by repeating the steps from `catch-up`.
 
 import type { Element } from "./cib/element.ts";
+import type { ProblemCode, RefusalCode } from "./error-codes.ts";
 import type { EventCode } from "./event-codes.ts";
 import type { Tick } from "./machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewId } from "./membership/view.ts";
@@ -76,7 +77,7 @@ export interface ChangeRequest {
  */
 export type ChangeOutcome =
   | { readonly outcome: "done"; readonly version: CibVersion }
-  | { readonly outcome: "refused"; readonly code: string; readonly reason: string }
+  | { readonly outcome: "refused"; readonly code: RefusalCode; readonly reason: string }
   | { readonly outcome: "unknown"; readonly reason: string };
 
 export interface NodeIncarnation {
@@ -293,7 +294,7 @@ export type StoreRecord =
   | { readonly record: "whole"; readonly snapshot: LogSnapshot };
 
 export interface ConfigurationProblem {
-  readonly code: string;
+  readonly code: ProblemCode;
   /** Names the element, its id and the problem. */
   readonly text: string;
 }

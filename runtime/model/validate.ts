@@ -136,7 +136,7 @@ function check(configuration: Element, above: Place, problems: Problems): Survey
 /** Enough for every message, unless it quotes a very long value. */
 const MAX_PROBLEM_CHARACTERS = 4_096;
 
-export function problemText(problem: Problem): string {
+export function problemText(problem: Problem<string>): string {
   const id = problem.id === undefined ? "" : ` id="${problem.id}"`;
   return oneLine(`<${problem.element}${id}> (${problem.path}): ${problem.text}`, MAX_PROBLEM_CHARACTERS);
 }

@@ -21,16 +21,10 @@ import { createMessageCodec } from "../protocol/codec-message.ts";
 import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
-import type {
-  ClusterEvent,
-  CoordinatorRequest,
-  NodeEffect,
-  NodeInput,
-  PlanRequest,
-  RequestOutcome,
-} from "../services/messages.ts";
+import type { CoordinatorRequest, NodeEffect, NodeInput, PlanRequest, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
+import type { UntimedEvent } from "../services/node-events.ts";
 import { AgentLink } from "./agent-link.ts";
 import type { NodeSettings } from "./config/node-settings.ts";
 import { EventLog } from "./events/event-log.ts";
@@ -269,7 +263,7 @@ export class NodeHost {
   }
 
   /** Records an event of a plugin or an operator. */
-  emit(event: Omit<ClusterEvent, "epochMs">): void {
+  emit(event: UntimedEvent): void {
     this.#recorder.add({ ...event, epochMs: epochMs() });
   }
 

@@ -6,6 +6,7 @@
 
 import { closeSync, constants, openSync, writeSync } from "node:fs";
 import pino from "pino";
+import type { EventCoding } from "../kernel/event-codes.ts";
 import { nowMs } from "./clock.ts";
 import { errorText, systemCode } from "./errors.ts";
 import { setNonBlocking } from "./native.ts";
@@ -17,7 +18,8 @@ const MAX_BACKLOG_BYTES = 4 * 1024 * 1024;
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
+export type LogFields = Readonly<Record<string, string | number | boolean | undefined>> &
+  (EventCoding | { readonly code?: never });
 
 export interface Log {
   write(level: LogLevel, text: string, fields?: LogFields): void;

@@ -46,7 +46,7 @@ export function fileStore(path: string, files: ProcessContext): CibStore {
   const change: CibStore["change"] = async (edit) => {
     const before = await read();
     const edited = applyEdits(before, orThrow(edit(before)).edits);
-    if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
+    if (!edited.ok) throw refused(edited.code, edited.reason);
     if (sameElement(before, edited.cib)) return before;
     // Queries do not need the validator.
     (await import("./cib/request.ts")).requireNoNewErrors(before, edited.cib);

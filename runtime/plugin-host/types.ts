@@ -9,6 +9,7 @@ import type {
   TransportViewSink,
 } from "../../sdk/mod.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
@@ -35,7 +36,7 @@ export interface PluginLogLine {
 export interface PluginEvent {
   /** plugin: a plugin failed or hangs; denied: a capability was refused. */
   readonly kind: "plugin" | "denied";
-  readonly code: string;
+  readonly code: EventCode;
   readonly text: string;
   readonly severity: "info" | "warning" | "error";
   readonly resource?: string;

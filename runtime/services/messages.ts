@@ -1,6 +1,8 @@
 // Wire messages between the services, and the inputs and effects of the node state machine (node.ts).
 
 import type { Element } from "../kernel/cib/element.ts";
+import type { RefusalCode } from "../kernel/error-codes.ts";
+import type { EventCoding } from "../kernel/event-codes.ts";
 import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
@@ -98,7 +100,7 @@ export type ServiceMessage =
       readonly node: string;
       readonly name: string;
       readonly receipt: number;
-      readonly refusal?: { readonly code: string; readonly reason: string };
+      readonly refusal?: { readonly code: RefusalCode; readonly reason: string };
     }
   | { readonly type: "request"; readonly request: CoordinatorRequest }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
@@ -142,8 +144,13 @@ export type ServiceRequest =
 export type CoordinatorRequest = ServiceRequest | RosterRequest;
 
 export type RequestOutcome =
-  | { readonly outcome: "done"; readonly text: string }
-  | { readonly outcome: "refused"; readonly code: string; readonly reason: string };
+  | {
+      readonly outcome: "done";
+      readonly text: string;
+      /** The sentences of `text` about what a cleanup has left out. Only sent to members of level 6. */
+      readonly skipped?: readonly string[];
+    }
+  | { readonly outcome: "refused"; readonly code: RefusalCode; readonly reason: string };
 
 /** An operator's request for the agent of a resource on this node. Its `request-answer` comes within `timeoutMs`. */
 export interface AgentRequest {
@@ -188,6 +195,9 @@ export interface ClusterEvent {
   readonly resources?: readonly string[];
   readonly durationMs?: number;
 }
+
+/** An event that this node reports. */
+export type OwnEvent = ClusterEvent & EventCoding;
 
 export type Message = KernelMessage | ServiceMessage;
 
@@ -272,7 +282,7 @@ export type NodeEffect =
   /** For API clients and the live view. */
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: QuorumState }
-  | { readonly type: "event"; readonly event: ClusterEvent }
+  | { readonly type: "event"; readonly event: OwnEvent }
   /** For the metrics. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | PlanRequest

@@ -15,6 +15,9 @@ import { RELEASE_LEVEL } from "./start-records/reported.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
 
+/** First feature level that accepts `skipped` in an answer. */
+const SKIPPED_LEVEL = 6;
+
 type RequestRouter = Pick<Router, "kernel" | "post">;
 
 const RELEASE_TOO_NEW =
@@ -112,9 +115,17 @@ export class NodeRequests {
   }
 
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
-    if (to !== this.#config.self) this.#deps.send(to, { type: "request-answer", requestId, outcome });
+    if (to !== this.#config.self)
+      this.#deps.send(to, { type: "request-answer", requestId, outcome: this.#understoodBy(to, outcome) });
     else if (this.#pending.delete(requestId)) this.#deps.emit({ type: "request-answer", requestId, outcome });
     else this.#attributes.answer(requestId, outcome);
+  }
+
+  /** An earlier release would drop an answer with `skipped`. */
+  #understoodBy(to: NodeId, outcome: RequestOutcome): RequestOutcome {
+    const member = this.#router.kernel.standing?.view.members.find(({ id }) => id === to);
+    if (outcome.outcome !== "done" || (member?.featureLevel ?? 0) >= SKIPPED_LEVEL) return outcome;
+    return { outcome: "done", text: outcome.text };
   }
 
   deadlineMs(): number | undefined {

@@ -4,6 +4,7 @@
 
 import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import type { EventCoding } from "../kernel/event-codes.ts";
 import { isBugInjected } from "../kernel/injected-bug.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
@@ -22,7 +23,7 @@ import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/types.ts";
 import type { AgentRequest, ClusterEvent, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
+import { failingEvent, quorumEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 import { NodeRequests } from "./node-requests.ts";
 import { refusalForOlderCoordinator } from "./older-members.ts";
@@ -75,7 +76,7 @@ class ClusterNode implements NodeMachine {
           this.#stop({ code: CONFIG_EXIT, text, leavesCleanly: true });
           return;
         }
-        this.#record({ kind: "disk", code, text, severity: "error" });
+        this.#report({ kind: "disk", code, text, severity: "error" });
         const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
         // No clean leave: the services still run, so the others must fence this node.
         this.#stop({ code: 1, text, leavesCleanly: false }, lingerMs);
@@ -467,12 +468,7 @@ class ClusterNode implements NodeMachine {
       this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
   }
 
-  #report(event: UntimedEvent): void {
-    this.#record(event);
-  }
-
-  /** Also for a code that the operating system chose. */
-  #record(event: Omit<ClusterEvent, "epochMs">): void {
+  #report(event: Omit<ClusterEvent, "epochMs"> & EventCoding): void {
     const epochMs = Math.max(0, Math.round(this.#nowMs + (this.#epochOffsetMs ?? 0)));
     this.#emit({ type: "event", event: { epochMs, ...event } });
   }

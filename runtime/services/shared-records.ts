@@ -5,6 +5,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
+import type { RefusalCode } from "../kernel/error-codes.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChangeOutcome, ChangeRequest, CibVersion, QuorumState } from "../kernel/messages.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -125,7 +126,7 @@ export class SharedRecords {
     );
   }
 
-  #fail(pending: Pending, code: string, why: string): void {
+  #fail(pending: Pending, code: RefusalCode, why: string): void {
     const result = pending.attempt?.matches === true ? "may not have been written" : "was not written";
     const reason = `The shared record of ${baseId(pending.wanted.resource)} ${result}. ${why}`;
     this.#end(pending, { outcome: "refused", code, reason });

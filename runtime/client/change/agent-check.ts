@@ -22,7 +22,7 @@ interface CheckOptions {
   readonly force: boolean;
   /** The change edits single elements: likely typos are refused, and existing warnings are not repeated. */
   readonly isTargeted?: boolean;
-  readonly format?: (problem: Problem) => string;
+  readonly format?: (problem: Problem<string>) => string;
 }
 
 /** Returns the warnings. @throws SystoleError for new problems that would stop a resource or keep it from starting */
@@ -71,7 +71,7 @@ export function checkAgents(connection: Connection, force: boolean): Check {
 /** For changes that only rearrange resources: the paths of their other problems change, but those are not new. */
 export function checkClones(connection: Connection): Check {
   return async (now, next) => {
-    const ofClones = async (cib: Element): Promise<readonly Problem[]> => {
+    const ofClones = async (cib: Element): Promise<readonly Problem<string>[]> => {
       const configuration = childNamed(cib, "configuration");
       const found = configuration === undefined ? [] : await problemsOf(connection, configuration);
       return found.filter(({ code }) => OF_CLONES.has(code));
@@ -85,7 +85,7 @@ export function checkClones(connection: Connection): Check {
   };
 }
 
-async function problemsOf(connection: Connection, configuration: Element): Promise<readonly Problem[]> {
+async function problemsOf(connection: Connection, configuration: Element): Promise<readonly Problem<string>[]> {
   try {
     return (await connection.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
   } catch (error) {

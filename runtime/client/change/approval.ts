@@ -37,7 +37,7 @@ export async function reviewAfterStep(
   if (first.edits.length === 0) return { ...alone, ...combined(first, alone) };
   const between = settledCib(first.after);
   const edited = applyEdits(between, orThrow(await edit(between)).edits);
-  if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
+  if (!edited.ok) throw refused(edited.code, edited.reason);
   const { actions } = planChange(between, edited.cib);
   const risks = risksOf({ before: alone.before, after: edited.cib });
   // What the step stops or demotes may come back with the change.

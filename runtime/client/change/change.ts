@@ -72,7 +72,7 @@ export class Change {
     const draft = { ...orThrow(await edit(cib)), version, before: cib, after: cib, warnings, secrets };
     if (draft.edits.length === 0) return draft;
     const edited = applyEdits(cib, draft.edits);
-    if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
+    if (!edited.ok) throw refused(edited.code, edited.reason);
     // A whole file only gets a warning, so that existing files stay valid.
     const cycle = base === undefined ? newCycle(cib, edited.cib) : undefined;
     if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);

@@ -5,11 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { requestForLevel } from "../../kernel/cib/precondition.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
-import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
+import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
-import type { ApiParams } from "../../protocol/control/schema.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { watch } from "../watch.ts";
@@ -40,7 +40,7 @@ export async function commit(
   session: Session,
   draft: Draft,
   { reason, force = false, tolerates }: CommitOptions,
-): Promise<ChangeOutcome> {
+): Promise<ApiResult<"cib-change">> {
   const text = reason === undefined ? draft.summary : `${reason} (${draft.summary})`;
   const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
 
@@ -90,7 +90,7 @@ async function cibAfter(session: Session, { adminEpoch, epoch }: CibVersion): Pr
 }
 
 /** Retries an unknown outcome under the same id, so the change is never applied twice. */
-async function send(session: Session, params: ApiParams<"cib-change">): Promise<ChangeOutcome> {
+async function send(session: Session, params: ApiParams<"cib-change">): Promise<ApiResult<"cib-change">> {
   for (let attempt = 1; ; attempt += 1) {
     const outcome = await session.call("cib-change", params, { timeoutMs: CHANGE_TIMEOUT_MS });
     if (attempt > 1 && outcome.outcome === "refused" && LOCAL_REFUSALS.has(outcome.code)) {
@@ -101,7 +101,7 @@ async function send(session: Session, params: ApiParams<"cib-change">): Promise<
   }
 }
 
-export function commitError(outcome: Exclude<ChangeOutcome, { outcome: "done" }>): SystoleError {
+export function commitError(outcome: Exclude<ApiResult<"cib-change">, { outcome: "done" }>): SystoleError {
   if (outcome.outcome === "refused") {
     const category = outcome.code.startsWith("invalid") ? "data" : "failed";
     return new SystoleError({ relayed: outcome.code }, `Refused, nothing was changed: ${outcome.reason}`, { category });

@@ -40,7 +40,7 @@ export async function loadConfiguration(session: Session, file: string, { force 
   const agents = await knownAgents(session, used);
   const { configuration, notes } = wantedOf(read, cib, agents, file);
   const places = placesOf(read);
-  const format = (problem: Problem): string => {
+  const format = (problem: Problem<string>): string => {
     const id = /.*\/(?:primitive|group|clone|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };

@@ -5,6 +5,7 @@
 //
 // A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed may be uncommitted.
 
+import type { EventCode } from "../event-codes.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -48,9 +49,9 @@ export interface Outlet {
   /** The outcome returns as an input with the same id. */
   callArbiter(id: string, call: ArbiterCall, timeoutMs: number): void;
   /** Terminates the node because its disk or state is faulty. */
-  selfTerminate(code: string, text: string): void;
+  selfTerminate(code: EventCode, text: string): void;
   /** Leaves cleanly. The node has run nothing in this incarnation, so it need not be fenced. */
-  refuse(code: string, text: string): void;
+  refuse(code: EventCode, text: string): void;
   /** Reports that this node missed or could not apply an entry of the view. */
   fallBehind(text: string): void;
 }

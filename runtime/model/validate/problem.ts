@@ -1,38 +1,14 @@
 // Validation problems, and their bounded collector.
 
-import type { ErrorCode } from "../../kernel/error-codes.ts";
+import type { ProblemCode } from "../../kernel/error-codes.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { given } from "../../kernel/objects.ts";
 
-/** Codes of problems besides the error codes. Add new ones here, and remove none that was released. */
-export const WARNING_CODES = [
-  "clone-member",
-  "comma-between-nodes",
-  "duplicate-level",
-  "duplicate-option",
-  "missing-section",
-  "never-holds",
-  "no-fence-device",
-  "order-cycle",
-  "program-missing",
-  "remote-in-group",
-  "self-reference",
-  "shared-plug",
-  "too-many-problems",
-  "unknown-option",
-  "unknown-setting",
-  "unknown-tagged",
-  "unused-capacity",
-  "watchdog-unusable",
-] as const;
-
-export type ProblemCode = ErrorCode | (typeof WARNING_CODES)[number];
-
 /** An `error` rejects the whole document; a `warning` is only reported. */
-export interface Problem {
+export interface Problem<Code extends string = ProblemCode> {
   readonly severity: "error" | "warning";
-  /** Such as duplicate-id, unknown-element, dangling-reference. */
-  readonly code: string;
+  /** Such as duplicate-id. In a node's response it is any string, because the node may be newer. */
+  readonly code: Code;
   readonly element: string;
   readonly id?: string;
   /** An XPath: `/cib/configuration/resources/primitive[@id='web']`. */
@@ -92,7 +68,7 @@ export class Problems {
   list(): Problem[] {
     const rest = (severity: Problem["severity"], advice: string): Problem[] => {
       const text = `${this.#more[severity]} further ${severity}s are not listed.${advice}`;
-      const summary = { severity, code: "too-many-problems", element: "cib", path: "/cib", text };
+      const summary: Problem = { severity, code: "too-many-problems", element: "cib", path: "/cib", text };
       return this.#more[severity] === 0 ? [] : [summary];
     };
     const { error, warning } = this.#found;

@@ -5,7 +5,7 @@ import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
 import type { Log } from "../../os/log.ts";
-import type { ClusterEvent } from "../../services/messages.ts";
+import type { OwnEvent } from "../../services/messages.ts";
 import type { EventHistory } from "./event-history.ts";
 import type { EventLog } from "./event-log.ts";
 
@@ -35,13 +35,13 @@ export class NodeEvents {
     this.add({ epochMs: epochMs(), kind: "note", code, text, severity, ...name });
   }
 
-  add(raw: ClusterEvent): void {
+  add(raw: OwnEvent): void {
     const text = this.#deps.redact(raw.kind === "note" ? this.#withNames(raw.text) : raw.text);
     // Clients and peers reject a longer one. It is cut after the redaction, which must see each secret whole.
     const event = { ...raw, text: text.slice(0, MESSAGE_LIMITS.textCharacters) };
     const level = event.severity === "warning" ? "warn" : event.severity;
-    const { kind, code, node: about, resource, durationMs } = event;
-    this.#deps.log.write(level, event.text, { kind, code, about, resource, durationMs });
+    const { epochMs: _at, text: _text, severity: _severity, resources: _all, node: about, ...fields } = event;
+    this.#deps.log.write(level, event.text, { ...fields, about });
     this.#recent.add(event);
     this.#deps.history.add(event);
   }

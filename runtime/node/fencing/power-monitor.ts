@@ -11,7 +11,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
 import { NO_TIME, type PowerReading } from "../../protocol/peer/power-status.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
-import type { ClusterEvent } from "../../services/messages.ts";
+import type { OwnEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
 
@@ -31,7 +31,7 @@ export interface PowerMonitorDeps {
   /** Whether that is this node's machine. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
-  readonly emit: (event: ClusterEvent) => void;
+  readonly emit: (event: OwnEvent) => void;
 }
 
 interface Failure {
@@ -128,7 +128,7 @@ export class PowerMonitor {
     return problem ?? "it does not know the power state.";
   }
 
-  #emit(code: EventCode, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
+  #emit(code: EventCode, text: string, { device }: PowerReading, severity: OwnEvent["severity"]): void {
     this.#options.emit({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
   }
 }

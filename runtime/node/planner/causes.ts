@@ -1,7 +1,7 @@
 // Emits events that explain why resources were stopped, restarted or moved.
 // Explaining costs more than planning, so it runs a moment later, when the plan's first actions are under way.
 
-import type { ClusterEvent, DisturbingPlan } from "../../services/messages.ts";
+import type { DisturbingPlan, OwnEvent } from "../../services/messages.ts";
 import type { Planner } from "./planner.ts";
 
 const DELAY_MS = 1_000;
@@ -12,7 +12,7 @@ const KEPT_PLANS = 5;
 
 export interface PlanCausesDeps {
   readonly planner: Pick<Planner, "explain">;
-  readonly emit: (event: ClusterEvent) => void;
+  readonly emit: (event: OwnEvent) => void;
   readonly onBug: (error: unknown) => void;
 }
 

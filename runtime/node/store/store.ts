@@ -9,6 +9,7 @@ import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
 import type { Timers } from "../../kernel/driver.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { CompletedRequest, LogEntry, LogPosition, PastChange, StoreRecord } from "../../kernel/messages.ts";
 import { realTimers } from "../../os/timers.ts";
@@ -35,7 +36,7 @@ export interface StoreInitial {
   readonly entries: readonly LogEntry[];
   readonly history: readonly PastChange[];
   /** Log messages about what was repaired or set aside. */
-  readonly notes: readonly { readonly code: string; readonly text: string }[];
+  readonly notes: readonly { readonly code: EventCode; readonly text: string }[];
 }
 
 export interface Store {
@@ -108,7 +109,7 @@ class DirectoryStore implements Store {
 
   /** Repairs the directory and opens the log for writing. */
   async open(recovered: Recovered): Promise<void> {
-    const notes: { code: string; text: string }[] = [];
+    const notes: { code: EventCode; text: string }[] = [];
     if (recovered.damage !== undefined) {
       this.#generation = recovered.generation + 1;
       await this.#beginLog("damaged");

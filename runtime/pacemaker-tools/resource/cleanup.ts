@@ -1,7 +1,8 @@
 // crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only for what has failed.
 
 import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
-import { type Session, sendRequest } from "../../client/session.ts";
+import { skippedByText } from "../../client/older-texts.ts";
+import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
 import { findNode } from "../../compat/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../compat/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -75,14 +76,14 @@ async function send(call: ResourceCall, session: Session, targets: readonly Targ
     const older = await membersBelow(session, LEVEL_OF_OPERATION);
     refuseOlderNodes(older, "keep the fail counts of other operations", "Leave out --operation.");
   }
-  const texts: string[] = [];
+
   for (let at = 0; at < targets.length; at += CONCURRENT_REQUESTS) {
     const batch = targets.slice(at, at + CONCURRENT_REQUESTS);
-    texts.push(...(await Promise.all(batch.map((target) => sendRequest(session, { request: "cleanup", ...target })))));
-  }
-  for (const text of texts) {
-    const skipped = /Not probed again.*/.exec(text)?.[0];
-    if (skipped !== undefined) call.context.printError(`${skipped}\n`);
+    const outcomes = await Promise.all(
+      batch.map((target) => requestOutcome(session, { request: "cleanup", ...target })),
+    );
+    for (const line of outcomes.flatMap(({ skipped, text }) => skipped ?? skippedByText(text)))
+      call.context.printError(`${line}\n`);
   }
 }
 

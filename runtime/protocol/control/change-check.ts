@@ -18,7 +18,10 @@ export interface CheckScope {
  * Whether a problem that a change introduces makes it fail. In a targeted change, some warnings are most likely typos. A whole
  * configuration may have worked with them elsewhere, and the plugin of a new resource may be installed later.
  */
-export function isBlocking({ severity, code, id = "" }: Problem, { isTargeted, existingIds }: CheckScope): boolean {
+export function isBlocking(
+  { severity, code, id = "" }: Problem<string>,
+  { isTargeted, existingIds }: CheckScope,
+): boolean {
   if (severity === "error") return true;
   return isTargeted ? LIKELY_TYPOS.has(code) : NO_AGENT.has(code) && existingIds.has(id);
 }

@@ -1,9 +1,10 @@
 // Schemas of the messages between kernels, and of client requests to a kernel. runtime/kernel/limits.ts has their limits.
 // The types in runtime/kernel/messages.ts and runtime/kernel/membership/view.ts document them.
 
-import type { Static } from "typebox";
+import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import type { Element } from "../../kernel/cib/element.ts";
+import type { RefusalCode } from "../../kernel/error-codes.ts";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { View } from "../../kernel/membership/view.ts";
 import type {
@@ -130,11 +131,18 @@ export const changeRequestSchema = Type.Object(
   closed,
 );
 
-export const changeOutcomeSchema = Type.Union([
-  Type.Object({ outcome: Type.Literal("done"), version: versionSchema }, closed),
-  Type.Object({ outcome: Type.Literal("refused"), code: id, reason: text }, closed),
-  Type.Object({ outcome: Type.Literal("unknown"), reason: text }, closed),
-]);
+export const refusalCode = Type.Unsafe<RefusalCode>(id);
+
+const changeOutcomeWith = <Code extends TSchema>(code: Code) =>
+  Type.Union([
+    Type.Object({ outcome: Type.Literal("done"), version: versionSchema }, closed),
+    Type.Object({ outcome: Type.Literal("refused"), code, reason: text }, closed),
+    Type.Object({ outcome: Type.Literal("unknown"), reason: text }, closed),
+  ]);
+
+/** For the control API, whose clients may stand in for a node and refuse with any code. */
+export const changeOutcomeSchema = changeOutcomeWith(id);
+const peerChangeOutcomeSchema = changeOutcomeWith(refusalCode);
 
 export const logPositionSchema = Type.Object(
   {
@@ -313,7 +321,7 @@ export const kernelMessageSchemas = [
   Type.Object({ type: Type.Literal("commit"), view: viewId, sequence: count }, closed),
   Type.Object({ type: Type.Literal("change"), view: viewId, request: changeRequestSchema }, closed),
   Type.Object(
-    { type: Type.Literal("change-answer"), view: viewId, requestId: id, outcome: changeOutcomeSchema },
+    { type: Type.Literal("change-answer"), view: viewId, requestId: id, outcome: peerChangeOutcomeSchema },
     closed,
   ),
   Type.Object({ type: Type.Literal("fenced"), view: viewId, node: nodeId, incarnation }, closed),
@@ -325,7 +333,7 @@ export type KernelProofs = [
   Proven<Same<Static<typeof viewSchema>, View>>,
   Proven<Same<Static<typeof versionSchema>, CibVersion>>,
   Proven<Same<Static<typeof changeRequestSchema>, ChangeRequest>>,
-  Proven<Same<Static<typeof changeOutcomeSchema>, ChangeOutcome>>,
+  Proven<Same<Static<typeof peerChangeOutcomeSchema>, ChangeOutcome>>,
   Proven<Same<Static<typeof logPositionSchema>, LogPosition>>,
   Proven<Same<Static<typeof logEntrySchema>, LogEntry>>,
   Proven<Same<Static<typeof pastChangeSchema>, PastChange>>,

@@ -14,7 +14,7 @@ import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
-import { eventSchema, requestOutcomeSchema } from "./services.ts";
+import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
 import type { Immutable } from "./type-equality.ts";
 
@@ -40,7 +40,7 @@ const METHODS = {
   /** Runs an operator action or a veto. */
   agent: {
     params: { question: agentRequestSchema },
-    result: { outcome: requestOutcomeSchema },
+    result: { outcome: peerRequestOutcomeSchema },
     timeoutMs: TRANSIT_MS,
   },
   /** Fetches a plugin bundle. An idle node responds in a fraction of the timeout. */

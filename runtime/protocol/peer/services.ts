@@ -1,7 +1,7 @@
 // Schemas of the messages between services, and of client requests to them.
 // The types in runtime/services/messages.ts and runtime/services/calls.ts document them.
 
-import type { Static } from "typebox";
+import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { INFINITY } from "../../model/values/score.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
@@ -15,7 +15,7 @@ import type {
   ServiceRequest,
 } from "../../services/messages.ts";
 import { rosterMessageSchema, rosterRequestSchema } from "../../services/roster/contract.ts";
-import { cibName, count, id, incarnation, nodeId, text, value } from "./kernel.ts";
+import { cibName, count, id, incarnation, nodeId, refusalCode, text, value } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
@@ -191,10 +191,15 @@ export const serviceRequestSchema = Type.Union([
   ),
 ]);
 
-export const requestOutcomeSchema = Type.Union([
-  Type.Object({ outcome: Type.Literal("done"), text }, closed),
-  Type.Object({ outcome: Type.Literal("refused"), code: id, reason: text }, closed),
-]);
+const requestOutcomeWith = <Code extends TSchema>(code: Code) =>
+  Type.Union([
+    Type.Object({ outcome: Type.Literal("done"), text, skipped: Type.Optional(Type.Array(text)) }, closed),
+    Type.Object({ outcome: Type.Literal("refused"), code, reason: text }, closed),
+  ]);
+
+/** For the control API, like `changeOutcomeSchema`. */
+export const requestOutcomeSchema = requestOutcomeWith(id);
+export const peerRequestOutcomeSchema = requestOutcomeWith(refusalCode);
 
 export const eventSchema = Type.Object(
   {
@@ -266,7 +271,7 @@ export const serviceMessageSchemas = [
       node: id,
       name: id,
       receipt: count,
-      refusal: Type.Optional(Type.Object({ code: id, reason: text }, closed)),
+      refusal: Type.Optional(Type.Object({ code: refusalCode, reason: text }, closed)),
     },
     closed,
   ),
@@ -275,7 +280,7 @@ export const serviceMessageSchemas = [
     closed,
   ),
   rosterMessageSchema,
-  Type.Object({ type: Type.Literal("request-answer"), requestId: id, outcome: requestOutcomeSchema }, closed),
+  Type.Object({ type: Type.Literal("request-answer"), requestId: id, outcome: peerRequestOutcomeSchema }, closed),
 ] as const;
 
 /** Compile-time proof that the schemas match the types. */
@@ -285,7 +290,7 @@ export type ServiceProofs = [
   Proven<Same<Static<typeof deviceOutcomeSchema>, DeviceOutcome>>,
   Proven<Same<Static<typeof fenceRecordSchema>, FenceRecord>>,
   Proven<Same<Static<typeof serviceRequestSchema>, ServiceRequest>>,
-  Proven<Same<Static<typeof requestOutcomeSchema>, RequestOutcome>>,
+  Proven<Same<Static<typeof peerRequestOutcomeSchema>, RequestOutcome>>,
   Proven<Same<Static<typeof eventSchema>, ClusterEvent>>,
   Proven<Same<Static<(typeof serviceMessageSchemas)[number]>, ServiceMessage>>,
 ];

@@ -73,7 +73,7 @@ interface WaitingAttribute {
   dueMs: number;
 }
 
-const BUSY = { code: "busy", reason: "Too many updates of attributes are pending. Try again later." };
+const BUSY = { code: "busy", reason: "Too many updates of attributes are pending. Try again later." } as const;
 
 export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   readonly #config: AttributesConfig;

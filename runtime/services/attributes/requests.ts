@@ -3,6 +3,7 @@
 // A request goes to the node whose attribute it sets. That node orders all writes of its attributes, and its copy of them is the one that counts after a
 // partition. The coordinator stands in for a node that is absent or runs an older release.
 
+import type { RefusalCode } from "../../kernel/error-codes.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import type { RequestOutcome, ServiceMessage, ServiceRequest } from "../messages.ts";
@@ -87,7 +88,7 @@ export class AttributeRequests {
     this.#deps.send(handler.id, { type: "request", request: understood });
   }
 
-  #giveUp({ id, node, name }: AttributeRequest, code: string, cause: string): void {
+  #giveUp({ id, node, name }: AttributeRequest, code: RefusalCode, cause: string): void {
     const reason = `${cause}, so ${name} of ${node} may or may not be set. Check its value before you ask again.`;
     this.answer(id, { outcome: "refused", code, reason });
   }

@@ -4,6 +4,7 @@
 // (StatusWriter), so a failover waits for no commit, except with storage fencing (cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { EventCoding } from "../../kernel/event-codes.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -244,7 +245,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#engine.syncOperations(report.node, report.operations, context);
   }
 
-  #report(event: Omit<ClusterEvent, "epochMs">): void {
+  #report(event: Omit<ClusterEvent, "epochMs"> & EventCoding): void {
     this.#effects.push({ type: "event", event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event } });
   }
 

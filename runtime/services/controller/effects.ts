@@ -13,6 +13,7 @@ import type {
   ClusterEvent,
   DisturbingPlan,
   OperationResult,
+  OwnEvent,
   Plan,
   PlanRequest,
   RequestOutcome,
@@ -61,7 +62,7 @@ export type ControllerEffect =
       readonly requestId: string;
       readonly outcome: RequestOutcome;
     }
-  | { readonly type: "event"; readonly event: ClusterEvent }
+  | { readonly type: "event"; readonly event: OwnEvent }
   | PlanRequest
   | DisturbingPlan;
 

@@ -60,7 +60,7 @@ export type RosterEffect =
     }
   | { readonly type: "event"; readonly event: UntimedEvent }
   /** This node was removed from the cluster, and exits. */
-  | { readonly type: "self-terminate"; readonly code: string; readonly text: string };
+  | { readonly type: "self-terminate"; readonly code: EventCode; readonly text: string };
 
 type PendingCommand = Extract<RosterInput, { type: "request" }>;
 type HostState = Extract<RosterHostInput, { report: "files" }>;

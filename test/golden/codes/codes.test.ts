@@ -4,9 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ERROR_CODES } from "../../../runtime/kernel/error-codes.ts";
+import { ERROR_CODES, WARNING_CODES } from "../../../runtime/kernel/error-codes.ts";
 import { EVENT_CODES } from "../../../runtime/kernel/event-codes.ts";
-import { WARNING_CODES } from "../../../runtime/model/validate/problem.ts";
 import { ROOT } from "../../docs/pages.ts";
 import { RELEASES } from "../../releases.ts";
 
@@ -25,7 +24,7 @@ const source = ["runtime", "sdk"]
     readdirSync(join(ROOT, top), { recursive: true, encoding: "utf8" }).map((file) => join(ROOT, top, file)),
   )
   .filter((file) => file.endsWith(".ts") && !/kernel\/(error|event)-codes\.ts$/.test(file))
-  .map((file) => readFileSync(file, "utf8").replace(/WARNING_CODES = \[[^\]]*\]/, ""))
+  .map((file) => readFileSync(file, "utf8"))
   .join("\n");
 
 const literals = new Set(source.match(/(?<=")[a-z][a-z0-9-]*(?=")/g));
@@ -54,21 +53,6 @@ test("every listed code is used", () => {
   const isUsed = (code: string): boolean => literals.has(code) || prefixes.some((prefix) => code.startsWith(prefix));
   assert.deepEqual(
     LISTED.filter((line) => !isUsed(line.replace(/^\w+ /, ""))),
-    [],
-  );
-});
-
-test("the codes of refusals and log lines, whose types admit those of other releases, are listed", () => {
-  const refusals = source.match(/(?<=outcome: "refused",\s+code: ")[\w-]+/g) ?? [];
-  const logged = source.match(/(?<=\{ code: ")[\w-]+(?="[^\n]*\}\))(?<=\.write\([^\n]*)/g) ?? [];
-
-  assert.ok(refusals.length > 0 && logged.length > 0);
-  assert.deepEqual(
-    refusals.filter((code) => !LISTED.includes(`error ${code}`)),
-    [],
-  );
-  assert.deepEqual(
-    logged.filter((code) => !LISTED.includes(`error ${code}`) && !LISTED.includes(`event ${code}`)),
     [],
   );
 });
