@@ -6,6 +6,7 @@ import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import { SystoleError } from "../os/errors.ts";
 import { type PeerCredentials, socketPeer } from "../os/native.ts";
+import { markOf } from "../os/processes/marks.ts";
 import { findUserName, type Group, type User } from "../os/system-names.ts";
 import { validateParams } from "../protocol/control/request-line.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
@@ -78,9 +79,12 @@ export function socketGroups({ readOnly, change, booth }: Access): Group[] {
   return groups.filter(({ id }, at) => groups.findIndex((group) => group.id === id) === at);
 }
 
+/** Clients that share connections and time. It decides no permission. `agents`: whatever a node has started, including services. */
+export type Pool = "agents" | "operators" | "booth" | "readers";
+
 /** What is known of a client as soon as it connects. */
 export interface Peer {
-  readonly role: Role;
+  readonly pool: Pool;
   /** Whose share of the connections it takes: the user for a read-only client, and otherwise the process, because all agents run as root. */
   readonly owner: number;
   readonly caller: Promise<Caller> | Caller;
@@ -90,14 +94,15 @@ export interface Peer {
 export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
   const peer = peerCredentials(socket);
   // The socket's file mode has kept everyone else out.
-  if (peer === undefined) return isOwnerOnly(access) ? { role: OWNER.role, owner: 0, caller: OWNER } : undefined;
+  if (peer === undefined) return isOwnerOnly(access) ? { pool: "operators", owner: 0, caller: OWNER } : undefined;
   const { uid, pid } = peer;
-  if (uid === OWNER.uid) return { role: OWNER.role, owner: pid, caller: OWNER };
-
   const role = roleOf(peer, access);
   if (role === undefined) return undefined;
-  const caller = cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
-  return { role, owner: role === "change" ? pid : uid, caller };
+
+  const caller =
+    uid === OWNER.uid ? OWNER : cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
+  if (role === "readOnly") return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller };
+  return { pool: markOf(pid) === undefined ? "operators" : "agents", owner: pid, caller };
 }
 
 /** The credentials of the connected process, if the system provides them. */
@@ -109,7 +114,7 @@ export function peerCredentials(socket: Socket): PeerCredentials | undefined {
 
 function roleOf({ uid, groups }: PeerCredentials, { readOnly, change, booth }: Access): Role | undefined {
   const isIn = (group: Group | undefined): boolean => group !== undefined && groups.includes(group.id);
-  if (uid === 0 || isIn(change)) return "change";
+  if (uid === 0 || uid === OWNER.uid || isIn(change)) return "change";
   return isIn(readOnly) || uid === booth?.uid ? "readOnly" : undefined;
 }
 

@@ -1,4 +1,4 @@
-// The connections of one role on the control socket. Each role has its own slots and memory, so read-only users can take nothing from agents and operators.
+// The connections of one pool on the control socket (access.ts). Each pool has its own slots and memory, so its clients can take nothing from another.
 //
 // A client that finds no slot waits for one, and never displaces another. Only a client that stalls in the middle of a request or response loses its slot.
 

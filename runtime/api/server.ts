@@ -29,14 +29,14 @@ import {
   type Caller,
   identifyPeer,
   type Peer,
+  type Pool,
   peerCredentials,
   ROLES,
-  type Role,
   socketGroups,
 } from "./access.ts";
 import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
-import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder } from "./client-slots.ts";
+import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder, type SlotLimits } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
 import { takeTurn } from "./turns.ts";
@@ -87,25 +87,30 @@ const CLOSING_GRACE_MS = 1_000;
 /** A client with fewer unread bytes does not count as slow. */
 const SLOW_CLIENT_BYTES = 4 * API_LIMITS.pushBacklogBytes;
 
+const FULL_ACCESS: SlotLimits = { clients: API_LIMITS.clients, perOwner: API_LIMITS.clientsPerProcess };
+const READ_ONLY: SlotLimits = { clients: API_LIMITS.readers, perOwner: API_LIMITS.readersPerUser };
+
 /**
  * Opens the control socket.
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
 export async function openApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const slotsOf: Record<Role, ClientSlots<Client>> = {
-    change: new ClientSlots({ clients: API_LIMITS.clients, perOwner: API_LIMITS.clientsPerProcess }),
-    readOnly: new ClientSlots({ clients: API_LIMITS.readers, perOwner: API_LIMITS.readersPerUser }),
+  const openPool = (limits: SlotLimits): Shared => ({ slots: new ClientSlots(limits), throttle: new ReadThrottle() });
+  const pools: Record<Pool, Shared> = {
+    agents: openPool(FULL_ACCESS),
+    operators: openPool(FULL_ACCESS),
+    booth: openPool(READ_ONLY),
+    readers: openPool(READ_ONLY),
   };
-  const throttle = new ReadThrottle();
   const { path, warn = () => {} } = options;
   let { access = {} } = options;
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     const peer = identifyPeer(socket, access);
     if (peer === undefined) return turnAway(socket, "not-allowed", NO_ROLE);
-    const slots = slotsOf[peer.role];
+    const { slots } = pools[peer.pool];
     if (!slots.hasRoomFor(peer.owner)) return turnAway(socket, "too-many-clients", NO_ROOM);
 
-    const client = new Client(socket, { ...options, access }, { slots, throttle }, peer);
+    const client = new Client(socket, { ...options, access }, pools[peer.pool], peer);
     // Also to a client that has to wait: without a greeting, it would take the node for hung.
     client.sendHello();
     slots.add(client);
@@ -118,7 +123,7 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
     },
     async close() {
       rmSync(options.path, { force: true });
-      for (const slots of Object.values(slotsOf)) {
+      for (const { slots } of Object.values(pools)) {
         slots.close();
         for (const client of slots.members) client.end();
       }
@@ -139,6 +144,7 @@ function turnAway(socket: Socket, code: ErrorCode, message: string): void {
   socket.destroy();
 }
 
+/** What the clients of one pool share. */
 interface Shared {
   readonly slots: ClientSlots<Client>;
   readonly throttle: ReadThrottle;
@@ -147,8 +153,8 @@ interface Shared {
 class Client implements EventListener, SlotHolder {
   readonly owner: number;
   receivedBytes = 0;
-  /** The role whose slots it uses. `look-only` does not change it. */
-  readonly #role: Role;
+  /** `look-only` does not change it. */
+  readonly #pool: Pool;
   readonly #socket: Socket;
   readonly #options: ApiServerOptions;
   readonly #reader = new LineReader(API_LIMITS.requestBytes);
@@ -174,9 +180,9 @@ class Client implements EventListener, SlotHolder {
   #redactEvent: ApiServerOptions["redactEvent"];
   #caller: Caller | Promise<Caller>;
 
-  constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, { role, owner, caller }: Peer) {
+  constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, { pool, owner, caller }: Peer) {
     this.owner = owner;
-    this.#role = role;
+    this.#pool = pool;
     this.#socket = socket;
     this.#caller = caller;
     this.#options = options;
@@ -320,7 +326,7 @@ class Client implements EventListener, SlotHolder {
   async #dispatch(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const caller = await this.#caller;
-      if (caller.role === "change") await takeTurn();
+      if (caller.role === "change") await takeTurn(this.#pool);
       if (this.#ended) return;
       try {
         if (caller.role === "change") void this.#request(parseRequest(line), caller);
@@ -386,7 +392,7 @@ class Client implements EventListener, SlotHolder {
 
   /** For a read-only caller, a response is serialized only after the previous one has been read. */
   async #reply(line: unknown, { role }: Caller): Promise<void> {
-    if (role === "change") return takeTurn().then(() => this.#send(line));
+    if (role === "change") return takeTurn(this.#pool).then(() => this.#send(line));
     await this.#sending(async () => {
       if (!this.#ended && this.unreadBytes > 0) {
         await new Promise<void>((resolve) => {
@@ -394,7 +400,8 @@ class Client implements EventListener, SlotHolder {
         });
       }
       await this.#throttle.step(() => this.#send(line));
-      if (this.#role === "readOnly") this.#slots.slowestAbove(API_LIMITS.replyBacklogBytes)?.end();
+      if (this.#pool === "readers" || this.#pool === "booth")
+        this.#slots.slowestAbove(API_LIMITS.replyBacklogBytes)?.end();
     });
   }
 

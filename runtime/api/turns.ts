@@ -2,16 +2,23 @@
 // all without a break counts as hung.
 
 import { SLICE_MS } from "../os/concurrency.ts";
+import type { Pool } from "./access.ts";
 
-const waiting: (() => void)[] = [];
+/** No queue is empty. The first is served next. */
+const waiting = new Map<Pool, (() => void)[]>();
 /** Undefined until the first step of a turn. */
 let sliceEndsMs: number | undefined;
 let isReleasing = false;
 
-/** Await it before a costly step. Callers proceed in order: at once while the time slice of this turn lasts, and otherwise in a later turn. */
-export function takeTurn(): Promise<void> {
+/**
+ * Await it before a costly step. The callers of a pool proceed in order, and the pools alternate: at once while the time slice of this turn lasts, and
+ * otherwise in a later turn.
+ */
+export function takeTurn(pool: Pool = "agents"): Promise<void> {
   return new Promise((resolve) => {
-    waiting.push(resolve);
+    const queue = waiting.get(pool) ?? [];
+    queue.push(resolve);
+    waiting.set(pool, queue);
     void release();
   });
 }
@@ -19,8 +26,13 @@ export function takeTurn(): Promise<void> {
 async function release(): Promise<void> {
   if (isReleasing) return;
   isReleasing = true;
-  while (waiting.length > 0 && hasTimeLeft()) {
-    waiting.shift()?.();
+  // The iteration also visits the entries that are added meanwhile.
+  for (const [pool, queue] of waiting) {
+    if (!hasTimeLeft()) break;
+    queue.shift()?.();
+    waiting.delete(pool);
+    if (queue.length > 0) waiting.set(pool, queue);
+
     // A tick runs when no promise continuation is left, so the released step is over by then.
     await Promise.resolve();
     await new Promise((resolve) => process.nextTick(resolve));

@@ -50,7 +50,8 @@ Send \`featureLevel\` only if \`hello\` has it, and then ignore unknown members 
 
 A request may have ${API_LIMITS.requestBytes / MIB} MiB. A client may have ${API_LIMITS.requestsInFlight} pending requests.
 
-A node serves ${API_LIMITS.clients} connections with full access, up to ${API_LIMITS.clientsPerProcess} of one process, and besides them ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user.
+A node serves ${API_LIMITS.clients} connections of agents and services, and as many of operators with full access, up to ${API_LIMITS.clientsPerProcess} of one process.
+Besides them it serves ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user, and ${API_LIMITS.readersPerUser} of [booth's user](access.md#booth).
 As many again get \`hello\`, and their requests wait for a free connection. A client gets \`too-many-clients\` after a minute of waiting, or at once if the queue is full.
 
 ## Access

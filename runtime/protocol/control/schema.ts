@@ -58,10 +58,10 @@ export const API_LIMITS = {
   checkedElements: 2_000_000,
   /** Longest line that a client accepts. */
   replyBytes: 128 * 1024 * 1024,
-  /** Connections with full access, and how many of them one process may have. Further ones wait. */
+  /** Connections of agents, as many of operators, and how many of them one process may have. Further ones wait. */
   clients: 1024,
   clientsPerProcess: 640,
-  /** The same for read-only users, who have connections of their own. */
+  /** The same for read-only users, and for booth. */
   readers: 64,
   readersPerUser: 48,
   /** Pending requests of one client. */

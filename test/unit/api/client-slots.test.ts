@@ -97,7 +97,7 @@ test("when unread responses exceed their limit together, the client with most of
 test("a burst of costly steps lets other work run between them", async () => {
   const order: string[] = [];
   const step = async (): Promise<void> => {
-    await takeTurn();
+    await takeTurn("agents");
     await Promise.resolve();
     for (const untilMs = performance.now() + SLICE_MS; performance.now() <= untilMs; );
     order.push("step");
@@ -106,6 +106,15 @@ test("a burst of costly steps lets other work run between them", async () => {
   setImmediate(() => order.push("node"));
   await steps;
   assert.ok(order.slice(0, 3).includes("node"), order.join());
+});
+
+test("a step waits for one step of another pool, not for its whole burst", async () => {
+  const order: string[] = [];
+  const pools = ["agents", "agents", "agents", "agents", "operators", "operators"] as const;
+
+  await Promise.all(pools.map((pool) => takeTurn(pool).then(() => order.push(pool))));
+
+  assert.equal(order.at(-1), "agents", order.join());
 });
 
 test("lines are reassembled from any chunks, up to the size limit", () => {
