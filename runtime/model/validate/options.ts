@@ -5,6 +5,7 @@
 
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";
+import { safetyKindOf } from "../records/safety-state.ts";
 import type { Problems } from "./problem.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";
@@ -171,7 +172,8 @@ export function checkOptions(survey: Survey, problems: Problems): void {
       const { id, name, value } = pair.attributes;
       if (pair.name !== "nvpair" || name === undefined) continue;
       const place = { parent: set.place, name: "nvpair", id };
-      if (seen.has(name)) {
+      // A long node record has several parts.
+      if (seen.has(name) && safetyKindOf("node", name) === undefined) {
         problems.add(
           "warning",
           "duplicate-option",

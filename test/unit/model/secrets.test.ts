@@ -90,4 +90,7 @@ test("the kept state of a node shows its services, and the value of no attribute
 
   const damaged = withRecord(text.slice(1));
   assert.doesNotMatch(formatXml(redactorOf(damaged).shown(damaged)), /kiwi/);
+
+  const inParts = withRecord(text.replace("kiwi-4", "kiwi".repeat(100_000)));
+  assert.ok(!formatXml(redactorOf(inParts).shown(inParts)).includes("kiwi"));
 });
