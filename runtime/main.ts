@@ -33,7 +33,7 @@ import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { waitForAddress } from "./node/network/address-wait.ts";
-import { watchIncarnation } from "./node/network/outdated-incarnation.ts";
+import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
 import { type NetworkLink, startNetworkThread } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { type NodeEnd, NodeHost } from "./node/node-host.ts";
@@ -387,7 +387,8 @@ async function assemble(
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
   closers.push(await openServers({ host, plugins, redactor, network, config, identity, log, audit }, hello));
-  closers.push(host.events.listen({ event: (event) => losses.note(event), changed: () => {} }));
+  const changed = refuseOutdatedPeers(host, network);
+  closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();
   closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));

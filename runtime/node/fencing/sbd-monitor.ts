@@ -55,9 +55,10 @@ export class SbdMonitor {
   async #watch(disk: SbdDisk, slot: number): Promise<void> {
     const { node, incarnation, onReading } = this.#options;
     if (!this.#hasRead) {
-      // Clear a request for an earlier incarnation. Once this one has reported a reading, the peers rely on it to obey every message.
+      // Clear a request for an earlier incarnation, whose number is higher if the clock is not set yet. Once this one has reported a reading, the peers
+      // rely on it to obey every message.
       const message = await disk.resetRequest(slot);
-      if (message !== undefined && (message.incarnation ?? 0) < incarnation)
+      if (message !== undefined && message.incarnation !== incarnation)
         await disk.send(slot, SBD_MESSAGE.clear, node);
     }
     while (!this.#stopped) {

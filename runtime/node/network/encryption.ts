@@ -84,6 +84,7 @@ export class DatagramCipher {
   #key: Buffer = Buffer.alloc(0);
   #peers: ReadonlySet<NodeId>;
   readonly #sessions = new Map<NodeId, PeerSession>();
+  readonly #earliest = new Map<NodeId, Incarnation>();
   #counter = 0;
 
   constructor(options: CipherOptions) {
@@ -96,6 +97,11 @@ export class DatagramCipher {
   /** Accepts datagrams from these peers only. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = new Set(peers);
+  }
+
+  /** Treats earlier incarnations of this peer as replays. */
+  refuseBefore(peer: NodeId, incarnation: Incarnation): void {
+    this.#earliest.set(peer, incarnation);
   }
 
   setKeys({ key, otherKey }: ClusterKeys): void {
@@ -144,6 +150,7 @@ export class DatagramCipher {
     const keys = current?.keys ?? this.#deriveKeys(from, session);
     const plain = decryptWithAny(bytes, keys);
     if (plain === undefined) return "wrong-key";
+    if (incarnation < (this.#earliest.get(from) ?? 0)) return "old-life";
     let state = current;
     if (state === undefined) {
       // Only a later incarnation replaces the known one; an earlier one must be a replay.

@@ -1,8 +1,14 @@
-// Detects a node that is shut out because it started with a wrong clock. Without a stored incarnation, the number comes from the clock alone, and the peers
-// take one that is below the last for a replay. Once the clock is set, a new incarnation gets in, so the peers need not trust anything more.
+// Incarnations that a wrong clock has numbered. Without a stored incarnation, the number comes from the clock alone, and the peers take one that is below
+// the last for a replay. Once the clock is set, the node starts a new incarnation, which gets in, so the peers need not trust anything more.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
-import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { nodeState } from "../../services/attributes/edits.ts";
+import { lastIncarnation } from "../../services/controller/fencing/fences.ts";
+import type { NetworkLink } from "./worker-link.ts";
 import type { TransportReport } from "./worker-protocol.ts";
 
 const CHECK_INTERVAL_MS = 1_000;
@@ -53,4 +59,32 @@ export function watchIncarnation(watch: IncarnationWatch): { changed(): void; st
     cancel();
   };
   return { changed, stop };
+}
+
+/**
+ * Tells the network of incarnations that it may never have heard, because this node has restarted since. A fence of such an incarnation covers all lower
+ * numbers, so a member with one would count as off while it runs. Call the result whenever the quorum state or the CIB may have changed.
+ */
+export function refuseOutdatedPeers(
+  node: { readonly cib: Element; readonly standing: QuorumState | undefined },
+  network: Pick<NetworkLink, "refuseBefore">,
+): () => void {
+  const told = new Map<NodeId, Incarnation>();
+
+  return () => {
+    const { cib, standing } = node;
+    // A node that only waits for its peers must not refuse them: it has decided nothing about them.
+    if (!standing?.quorate && !standing?.missing.some(({ account }) => account === "fenced")) return;
+
+    for (const { attributes } of configuredNodes(cib)) {
+      const id = Number(attributes["id"]);
+      if (standing.view.members.some((member) => member.id === id)) continue;
+
+      const last = lastIncarnation(standing, nodeState(cib, `${id}`), id);
+      if (last > (told.get(id) ?? 0)) {
+        told.set(id, last);
+        network.refuseBefore(id, last);
+      }
+    }
+  };
 }

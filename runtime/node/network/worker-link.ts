@@ -50,6 +50,8 @@ export interface NetworkLink {
   exclude(node: NodeId): void;
   /** Checks whether this incarnation is still reachable. The reply is the message `watched`. */
   watch(node: NodeId, incarnation: Incarnation): void;
+  /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
+  refuseBefore(node: NodeId, incarnation: Incarnation): void;
   watchdog(order: WatchdogOrder): void;
   /** The reply is the message `gone`. */
   leave(): void;
@@ -174,6 +176,10 @@ class Link implements NetworkLink {
 
   watch(node: NodeId, incarnation: Incarnation): void {
     this.#post({ type: "watch", node, incarnation });
+  }
+
+  refuseBefore(node: NodeId, incarnation: Incarnation): void {
+    this.#post({ type: "refuse-before", node, incarnation });
   }
 
   watchdog(order: WatchdogOrder): void {

@@ -46,6 +46,7 @@ export type ToNetwork =
   | { readonly type: "chain"; readonly chain: ChainPosition }
   | { readonly type: "exclude"; readonly node: NodeId }
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
+  | { readonly type: "refuse-before"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "leave" }
   | WatchdogOrder
   /** Checks that the last reported view still holds. Any change is sent before the reply `confirmed`. */

@@ -201,6 +201,9 @@ class NetworkThread {
       case "confirm":
         this.#driver.input(message);
         break;
+      case "refuse-before":
+        this.#cipher.refuseBefore(message.node, message.incarnation);
+        break;
       case "watchdog":
         this.#configureWatchdog(message);
         break;

@@ -46,6 +46,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       events = listener;
     },
     alive: () => {},
+    refuseBefore: () => {},
     submit: (messages) => void told.push(...messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`)),
     chain: () => told.push("chain"),
     exclude: (node) => told.push(`exclude ${node}`),

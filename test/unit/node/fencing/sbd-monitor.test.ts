@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -61,6 +61,17 @@ test("after a disk failure during the slot lookup, the node obeys its own reset,
   assert.equal(await sendReset({ disk: path, node: "n5", incarnation: 2 }, "n2"), undefined);
   await reads();
   assert.equal(readings.at(-1), true);
+});
+
+test("a blank node whose clock is not set clears the reset of its predecessor", async (t) => {
+  const { path, readings, problems, reads } = watching(t, BROKEN);
+  await eventually(() => problems.length > 0, "the failure");
+  writeFileSync(`${path}.new`, image(NODES));
+  assert.equal(await sendReset({ disk: `${path}.new`, node: "n5", incarnation: 1_800_000_000_000 }, "n2"), undefined);
+  renameSync(`${path}.new`, path);
+
+  await reads();
+  assert.ok(!readings.includes(true));
 });
 
 test("when the slots are allocated differently, the node follows its own", async (t) => {
