@@ -5,3 +5,4 @@ import "./tidy/layers.ts";
 import "./tidy/project.ts";
 import "./tidy/purity.ts";
 import "./tidy/shared-modules.ts";
+import "./tidy/synchronous-io.ts";

@@ -39,6 +39,7 @@ const F_SETFL = 4;
 // Linux: sys/socket.h.
 const AF_UNIX = 1;
 const SOCK_DGRAM_CLOEXEC = 2 | 0x8_0000;
+const SOCK_STREAM_CLOEXEC_NONBLOCK = 1 | 0x8_0000 | 0x800;
 const MSG_DONTWAIT_NOSIGNAL = 0x40 | 0x4000;
 const SOL_SOCKET = 1;
 const SO_PEERCRED = 17;
@@ -60,6 +61,12 @@ interface CLibrary {
   readonly control: (descriptor: number, command: number, flags: number) => number;
   readonly device: (descriptor: number, request: number, value: Int32Array) => number;
   readonly socket: (family: number, type: number, protocol: number) => number;
+  readonly connectAsync: (
+    socket: number,
+    address: Uint8Array,
+    addressLength: number,
+    done: (error: unknown, result: number) => void,
+  ) => void;
   readonly sendTo: (
     socket: number,
     bytes: Uint8Array,
@@ -121,6 +128,7 @@ function load(): CLibrary | { readonly problem: string } {
       control: c.func("int fcntl(int descriptor, int command, int flags)"),
       device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
       socket: c.func("int socket(int family, int type, int protocol)"),
+      connectAsync: c.func("int connect(int socket, const uint8_t *address, unsigned int addressLength)").async,
       sendTo: c.func(
         "long sendto(int socket, const uint8_t *bytes, size_t length, int flags, const uint8_t *address, unsigned int addressLength)",
       ),
@@ -239,13 +247,35 @@ export function sendDatagram(path: string, text: string): number {
   if (c === undefined) return constants.errno.ENOSYS;
   const socket = c.socket(AF_UNIX, SOCK_DGRAM_CLOEXEC, 0);
   if (socket < 0) return c.errno();
-  const family = endianness() === "LE" ? [AF_UNIX, 0] : [0, AF_UNIX];
-  const address = Buffer.concat([Buffer.from(family), Buffer.from(path.replace(/^@/, "\0"))]);
+  const address = unixAddress(path.replace(/^@/, "\0"));
   const bytes = Buffer.from(text);
   const sent = c.sendTo(socket, bytes, bytes.length, MSG_DONTWAIT_NOSIGNAL, address, address.length);
   const problem = sent < 0 ? c.errno() : 0;
   c.close(socket);
   return problem;
+}
+
+function unixAddress(path: string): Buffer {
+  const family = endianness() === "LE" ? [AF_UNIX, 0] : [0, AF_UNIX];
+  return Buffer.concat([Buffer.from(family), Buffer.from(path)]);
+}
+
+/** Connects to a Unix stream socket in one of libuv's threads. Resolves to the descriptor, or to a negative errno. */
+export async function connectInThread(path: string): Promise<number> {
+  const c = library();
+  if (c === undefined) return -constants.errno.ENOSYS;
+  const socket = c.socket(AF_UNIX, SOCK_STREAM_CLOEXEC_NONBLOCK, 0);
+  if (socket < 0) return -c.errno();
+
+  const address = unixAddress(path);
+  const problem = await new Promise<number>((resolve) => {
+    c.connectAsync(socket, address, address.length, (_, result) =>
+      resolve(result === 0 ? 0 : c.errno() || constants.errno.EIO),
+    );
+  });
+  if (problem === 0) return socket;
+  c.close(socket);
+  return -problem;
 }
 
 /** Credentials of a Unix socket's peer at the time it connected. */

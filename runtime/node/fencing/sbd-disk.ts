@@ -6,8 +6,8 @@
 //
 // Checked against sbd 1.5.1.
 
-import { constants, statSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { constants } from "node:fs";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
@@ -45,7 +45,7 @@ export class SbdDisk {
   static async open(path: string): Promise<SbdDisk> {
     try {
       // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one machine.
-      const isDisk = statSync(path).isBlockDevice();
+      const isDisk = (await stat(path)).isBlockDevice();
       const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
       const file = await open(path, flags);
       try {

@@ -58,8 +58,7 @@ export class SbdMonitor {
       // Clear a request for an earlier incarnation, whose number is higher if the clock is not set yet. Once this one has reported a reading, the peers
       // rely on it to obey every message.
       const message = await disk.resetRequest(slot);
-      if (message !== undefined && message.incarnation !== incarnation)
-        await disk.send(slot, SBD_MESSAGE.clear, node);
+      if (message !== undefined && message.incarnation !== incarnation) await disk.send(slot, SBD_MESSAGE.clear, node);
     }
     while (!this.#stopped) {
       const beganMs = nowMs();

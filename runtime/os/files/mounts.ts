@@ -14,8 +14,13 @@ const TABLE_AGE_MS = 10;
 /** As many as Linux follows. */
 const MAX_LINKS = 40;
 const DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(\/|$)/;
+/** These block while their process hangs on a file system (processes/memory-files.ts). A plugin reaches them through an open directory, too. */
+const PROCESS_MEMORY = /^\/proc\/.+\/(environ|cmdline|mem|maps|smaps|smaps_rollup|numa_maps)$/;
 
 export type MountId = number;
+
+/** No real mount has this id. */
+const PROCESS_MEMORY_ID: MountId = -1;
 
 interface Mount {
   readonly id: MountId;
@@ -89,6 +94,7 @@ export class Mounts {
     const held =
       pid === undefined ? undefined : /^mnt_id:\s*(\d+)/m.exec(procText(`${pid}/fdinfo/${descriptor}`) ?? "");
     if (held && !this.#ownIds.has(Number(held[1]))) return Number(held[1]);
+    if (PROCESS_MEMORY.test(path)) return PROCESS_MEMORY_ID;
 
     return this.#foreign.size === 0 ? undefined : this.#walk(path, followsLink);
   }

@@ -1,10 +1,10 @@
 // Finds processes by an environment marker, and signals them safely against pid reuse.
 
-import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";
 import { markOf, nodeOf, nodesWith } from "./marks.ts";
-import { allPids, bootId, isAlive, type ProcessFacts, procBytes, processFacts, procText } from "./proc.ts";
+import { readMemoryFile } from "./memory-files.ts";
+import { allPids, bootId, isAlive, type ProcessFacts, processFacts, procText, threadsOf } from "./proc.ts";
 
 export { bootId, isAlive as lives, processFacts } from "./proc.ts";
 
@@ -30,37 +30,33 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
 }
 
 /** `environment` is in the format of /proc/PID/environ. */
-function variableIn(environment: Buffer, name: string): string | undefined {
+function variableIn(environment: string, name: string): string | undefined {
   if (!environment.includes(`${name}=`)) return undefined;
   // The match may have been inside another variable's value.
-  const variables = environment.toString("utf8").split("\0");
+  const variables = environment.split("\0");
   return variables.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
 /** For a process whose main thread has exited, reads the environment of a remaining thread. */
-function environmentOfThreads(pid: number): Buffer | undefined {
-  try {
-    for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const environment = procBytes(`${pid}/task/${thread}/environ`);
-      if (environment !== undefined && environment.length > 0) return environment;
-    }
-  } catch {
-    // The last thread has just exited.
+async function environmentOfThreads(pid: number): Promise<string | undefined> {
+  for (const thread of threadsOf(pid).filter((one) => one !== pid)) {
+    const environment = await readMemoryFile(pid, "environ", thread);
+    if (environment !== "") return environment;
   }
   return undefined;
 }
 
 /**
- * The value of a process's environment variable. The environment of kernel threads, zombies and other users' processes is unreadable.
+ * The value of a process's environment variable. The environment of kernel threads, zombies, processes that hang and those of other users is unreadable.
  * So is that of a process in the middle of exec, so a young process is retried.
  */
 export async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const environment = procBytes(`${pid}/environ`);
-    if (environment !== undefined && environment.length > 0) return variableIn(environment, name);
+    const environment = await readMemoryFile(pid, "environ");
+    if (environment !== "") return variableIn(environment, name);
     const facts = processFacts(pid);
     if (facts === undefined || facts.ended) return undefined;
-    const threads = facts.hasMemory ? undefined : environmentOfThreads(pid);
+    const threads = facts.hasMemory ? undefined : await environmentOfThreads(pid);
     if (threads !== undefined) return variableIn(threads, name);
     if (nowTicks - facts.startTicks >= YOUNG_TICKS || attempt >= EXEC_ATTEMPTS) return undefined;
     await wait(EXEC_PAUSE_MS);
@@ -86,12 +82,11 @@ async function carriers(name: string): Promise<Map<number, string>> {
   const nowTicks = ticksSinceBoot();
   const found = new Map<number, string>();
   const kernel = kernelThreads();
-  for (const [index, pid] of allPids().entries()) {
-    if (kernel.has(pid)) continue;
-    if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
+  const note = async (pid: number): Promise<void> => {
     const marker = await markerOf(pid, name, nowTicks);
     if (marker !== undefined) found.set(pid, marker);
-  }
+  };
+  await Promise.all(allPids().flatMap((pid) => (kernel.has(pid) ? [] : note(pid))));
   return found;
 }
 

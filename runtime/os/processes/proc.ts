@@ -1,7 +1,7 @@
 // Reads process information from /proc. A process is identified by pid, start time and boot id together: pids are reused, so the wrong process could be taken
 // for alive, or killed.
 //
-// Reads are synchronous: they take microseconds, less than a trip through the thread pool.
+// Reads are synchronous: they take microseconds, less than a trip through the thread pool. The files that can block are read by memory-files.ts.
 
 import { closeSync, openSync, readdirSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -22,8 +22,8 @@ export interface ProcessFacts {
 /** Reused: a scan reads hundreds of small files, and is done with each before the next. */
 let page = Buffer.alloc(64 * 1024);
 
-/** Undefined if the file is unreadable. The buffer is valid until the next call. */
-export function procBytes(path: string): Buffer | undefined {
+/** Undefined if the file is unreadable. */
+export function procText(path: string): string | undefined {
   // One line, which the kernel returns in one read.
   const isShort = path.endsWith("/stat");
   let descriptor: number | undefined;
@@ -34,16 +34,12 @@ export function procBytes(path: string): Buffer | undefined {
       if (size === page.length) page = Buffer.concat([page, Buffer.alloc(page.length)]);
       more = readSync(descriptor, page, size, page.length - size, null);
     }
-    return page.subarray(0, size);
+    return page.toString("latin1", 0, size);
   } catch {
     return undefined;
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }
-}
-
-export function procText(path: string): string | undefined {
-  return procBytes(path)?.toString("latin1");
 }
 
 let knownBootId: string | undefined;

@@ -72,17 +72,23 @@ async function scan(searches: readonly Search[]): Promise<void> {
   const before = named;
   named = new Map();
   const pids = allPids().filter((pid) => !children.has(pid) || wanted.has(children.get(pid) ?? ""));
-  for (const [index, pid] of pids.entries()) {
-    if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
-    const facts = processFacts(pid);
-    if (facts === undefined || facts.ended || facts.startTicks < oldestTicks) continue;
-    const { startTicks } = facts;
+
+  const examine = async (facts: ProcessFacts): Promise<void> => {
+    const { pid, startTicks } = facts;
     let own = before.get(pid);
     if (own?.startTicks !== startTicks)
       own = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
     if (own.token !== undefined) named.set(pid, own);
     for (const one of searches) if (matches(one, facts, own)) one.found.push(facts);
+  };
+
+  const examined: Promise<void>[] = [];
+  for (const [index, pid] of pids.entries()) {
+    if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
+    const facts = processFacts(pid);
+    if (facts !== undefined && !facts.ended && facts.startTicks >= oldestTicks) examined.push(examine(facts));
   }
+  await Promise.all(examined);
 }
 
 function matches({ tags, sinceTicks, isRelated }: Search, facts: ProcessFacts, { mark, token }: ProcessTags): boolean {

@@ -2,7 +2,8 @@
 // the new process has loaded a program, so whatever may hang has to happen after that.
 
 import { resolve } from "node:path";
-import { procText } from "../processes/proc.ts";
+import { readMemoryFile } from "../processes/memory-files.ts";
+import { processFacts } from "../processes/proc.ts";
 import type { ChildRequest } from "./child.ts";
 
 const SHELL = "/bin/sh";
@@ -20,7 +21,7 @@ export function indirectStart(request: ChildRequest): ChildRequest {
 }
 
 /** Whether the shell may still need the log file under that name. The command line is empty while a program is being loaded. */
-export function isStartingIndirectly(pid: number, output: string): boolean {
-  const command = procText(`${pid}/cmdline`);
-  return command === "" || command?.includes(`\0${output}\0`) === true;
+export async function isStartingIndirectly(pid: number, output: string): Promise<boolean> {
+  const command = await readMemoryFile(pid, "cmdline");
+  return command === "" ? processFacts(pid)?.ended === false : command.includes(`\0${output}\0`);
 }

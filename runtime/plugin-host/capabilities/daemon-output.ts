@@ -78,7 +78,7 @@ export async function openOutput(path: string, fresh: boolean): Promise<Output> 
 /** Closes the file once the daemon, if there is one, has it: a file of the helper is opened by the new process itself. */
 export async function closeOutput({ file }: Output, daemon?: Child): Promise<void> {
   if (daemon !== undefined && file.descriptor === undefined) {
-    const hasFile = () => daemon.hasExited || !isStartingIndirectly(daemon.pid, file.path);
+    const hasFile = async () => daemon.hasExited || !(await isStartingIndirectly(daemon.pid, file.path));
     await poll(hasFile, { intervalMs: HANDOVER_POLL_MS });
   }
   await file.close().catch(ignoreSystemError);

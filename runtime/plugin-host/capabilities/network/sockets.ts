@@ -5,6 +5,7 @@ import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { AgentError, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
+import { connectForeign, isForeignSocket } from "../../../os/files/unix-socket.ts";
 import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/paths.ts";
 import type { Grants, PathGrants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
@@ -55,7 +56,7 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
             `${path} is the control socket of a node. No permission opens it to a plugin.`,
             { denied: true },
           );
-        return await dial({ path: name }, signal);
+        return await (isForeignSocket(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
       }),
     () => noDirectory("connect to", path),
   );

@@ -38,6 +38,12 @@ test("links are followed as the call would follow them", () => {
   assert.equal(mounts.foreignMountOf(join(root, "loop")), undefined);
 });
 
+test("the files of a process's memory are foreign, and its other files are not", () => {
+  for (const path of ["/proc/7/environ", "/proc/7/task/8/cmdline", "/proc/7/maps"])
+    assert.notEqual(mounts.foreignMountOf(path), undefined, path);
+  for (const path of ["/proc/cmdline", "/proc/7/status"]) assert.equal(mounts.foreignMountOf(path), undefined, path);
+});
+
 test("an open file whose mount is no longer listed is foreign", { skip: process.platform !== "linux" }, (t) => {
   const descriptor = openSync(root, "r");
   t.after(() => closeSync(descriptor));
