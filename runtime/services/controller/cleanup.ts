@@ -10,6 +10,7 @@ import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
 import type { ControllerContext } from "./effects.ts";
+import { isConfigured } from "./maintenance/kept-services.ts";
 import { activeResources, historyOf } from "./status/history.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
@@ -79,12 +80,15 @@ function cleanUpNode(
   for (const resource of isAway ? [] : forgotten)
     context.emit({ type: "send", to: node.id, message: { type: "history-clear", resource, ...given({ release }) } });
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
+  // A released service that is still configured would otherwise count as stopped where probes are disabled.
+  const isProbed = (resource: string) => !isAway && (!release || isConfigured(cib, resource));
   const edits = [
-    ...(isAway || release ? [] : running)
+    ...running
+      .filter(isProbed)
       .flatMap((resource) => historyOf(cib, id, resource) ?? [])
       .map((history) => reportEdit(id, history)),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
-    ...(release ? forgotten : []).flatMap((resource) => withdrawalEdits(cib, id, resource)),
+    ...forgotten.filter((resource) => !isProbed(resource)).flatMap((resource) => withdrawalEdits(cib, id, resource)),
     ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource, operation)),
   ];
   if (staying.size === 0) return { edits, skipped: [] };

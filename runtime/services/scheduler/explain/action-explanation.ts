@@ -86,6 +86,7 @@ const WAIT_CODES: Readonly<Partial<Record<Rule, string>>> = {
   "anti-colocation": "colocation",
   capacity: "capacity",
   replacement: "replacement",
+  "start-order": "start-order",
   shutdown: "leaving",
   "coordinator-last": "leaving",
 };

@@ -43,5 +43,6 @@ const WHY: Readonly<Record<string, string>> = {
   container: " (what it runs in)",
   capacity: " (makes room)",
   replacement: " (it may replace that orphan)",
+  "start-order": " (reverse order of their starts)",
   guest: " (its node)",
 };

@@ -15,11 +15,11 @@ import { orderUnprobedGuests } from "./guests.ts";
 import { orderLifecycles } from "./lifecycle.ts";
 import { orderMigrations } from "./migrations.ts";
 import { orderCapacity, orderShutdowns } from "./nodes.ts";
+import { orderOrphans } from "./orphans.ts";
 import { Phases } from "./phases.ts";
 import type { Plan, Task } from "./plan.ts";
 import { orderPrecedences, precedencesOf } from "./precedences.ts";
 import { orderProbes } from "./probes.ts";
-import { orderReplacements } from "./replacements.ts";
 import { Scopes } from "./scopes.ts";
 
 export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]): Plan {
@@ -40,7 +40,7 @@ export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]):
   orderUnfencing(context);
   orderShutdowns(context);
   orderCapacity(context);
-  orderReplacements(context);
+  orderOrphans(context);
   // Last, since it asks which probes the other rules have delayed.
   orderProbes(context, precedences);
 

@@ -71,6 +71,8 @@ export const PREFERENCES = [
   "capacity",
   /** An orphan stops before a resource that may be its successor is probed there, or starts anywhere. */
   "replacement",
+  /** An orphan has lost its constraints. It stops after what was started after it on its node, and before the rest. */
+  "start-order",
   /** A probe may find a resource active, so what would wait for its stop waits for the probe. */
   "probe-before-stop",
   /** A probe may find a resource active, and make its restart or that of its dependents needless. */

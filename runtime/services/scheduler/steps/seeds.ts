@@ -2,8 +2,8 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
-import type { Instance } from "../observe/state.ts";
-import { agentOf, isNew, mayReplace } from "../observe/successors.ts";
+import type { Fact, Instance } from "../observe/state.ts";
+import { agentOf, isNew, isRenamed, mayReplace } from "../observe/successors.ts";
 import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isStuck } from "./goal.ts";
@@ -163,15 +163,22 @@ function heldSurplus({ cluster, goals }: Situation): Finding[] {
   });
 }
 
-/** An orphan whose stop has failed still runs, so its successor would be a second copy. */
-function stuckOrphans({ cluster }: Situation): Finding[] {
+/** An orphan that cannot be stopped now runs on, so its successor would be a second copy. */
+function stuckOrphans({ cluster, fences }: Situation): Finding[] {
+  const isOutOfReach = ({ node }: Fact) => node.presence === "offline" && !fences.has(node);
   const stuck = cluster.instances.filter(
-    ({ service, frozen, active }) => service.orphan && frozen === "failed" && active.length > 0,
+    ({ service, frozen, active }) =>
+      service.orphan && active.length > 0 && (frozen !== undefined || active.some(isOutOfReach)),
   );
+
+  // Maintenance may last, and must not hold up services that merely have the same agent.
+  const isSuccessor = (orphan: Instance, instance: Instance) =>
+    isRenamed(cluster, orphan, instance) ||
+    (orphan.frozen === "failed" && agentOf(instance) === agentOf(orphan) && isNew(cluster, instance));
 
   return flatMap(stuck, (orphan) =>
     cluster.instances
-      .filter((instance) => agentOf(instance) === agentOf(orphan) && mayReplace(instance) && isNew(cluster, instance))
+      .filter((instance) => mayReplace(instance) && isSuccessor(orphan, instance))
       .map(
         (instance): Finding => ({ instance, claim: "no start", premise: { kind: "stuck-orphan", instance: orphan } }),
       ),

@@ -29,7 +29,7 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     case "frozen":
       return frozenText(premise.instance);
     case "stuck-orphan":
-      return `failed stop of ${premise.instance.id}`;
+      return `${premise.instance.frozen === "failed" ? "failed" : "impossible"} stop of ${premise.instance.id}`;
     case "distrust":
     case "connection-unplaced":
       return `fencing of ${premise.node.name}`;

@@ -54,8 +54,11 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
 
   // Other instances
   derived: derivedReasons,
-  "stuck-orphan": (_, { instance: { id } }) =>
-    cause("orphan-active", `it may replace the deleted ${id}, which has failed to stop`, { resource: id }),
+  "stuck-orphan": (_, { instance: { id, frozen, active } }) => {
+    const where = active.map(({ node }) => node.name).join(", ");
+    const state = frozen === "failed" ? "has failed to stop" : `is left running on ${where}`;
+    return cause("orphan-active", `it may replace the deleted ${id}, which ${state}`, { resource: id });
+  },
   missing: (_, { tie }) => missingReason(tie),
 
   // The cluster
