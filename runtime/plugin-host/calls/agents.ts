@@ -102,7 +102,10 @@ export class AgentCalls {
       const attempt = isNative(resource)
         ? await this.#plugins.run(invocation, resolved, lifetime, endsMs)
         : { outcome: await this.#scriptsFor(resource).run(invocation, resolved, lifetime) };
-      return missing === undefined ? attempt : { ...attempt, missingSecret: missing };
+      if (missing === undefined) return attempt;
+
+      const isSecretOmitted = Object.keys(parameters).some((name) => !Object.hasOwn(resolved.given, name));
+      return { ...attempt, missingSecret: missing, isSecretOmitted };
     } catch (error) {
       return { outcome: failureOutcome(error) };
     }

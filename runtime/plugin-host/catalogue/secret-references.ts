@@ -52,7 +52,7 @@ export class ResourceSecrets {
     this.#pacemakerDirectory = pacemakerDirectory;
   }
 
-  /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted. */
+  /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted from `given`. */
   async resolve(
     resource: string,
     given: Readonly<Record<string, string>>,

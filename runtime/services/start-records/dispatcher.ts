@@ -3,13 +3,14 @@
 // Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and stays recorded until it was seen
 // stopped or is released. docs/internals/start-records.md has the reasons.
 
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
 import { withFailedReload } from "../../model/failed-reload.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError, OCF_OK } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
-import { readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
+import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
 import { identityOf, recordedType, type StartRecord, type StartRecords } from "./records.ts";
 
 /** One call of the executor. */
@@ -51,10 +52,18 @@ export function isStarting(verb: AgentCall["verb"]): boolean {
 export class Dispatcher {
   readonly #records: StartRecords;
   readonly #operationParameters: (resource: string) => ReadonlySet<string> | undefined;
+  readonly #bugs: BugInjection;
   readonly #endings = new Map<string, Ending>();
+  /** The resources whose monitor has found them without their secret. */
+  readonly #visibleWithoutSecret = new Set<string>();
 
   /** `operationParameters`: the names of the parameters that the configuration sets for single operations of a resource. */
-  constructor(records: StartRecords, operationParameters: (resource: string) => ReadonlySet<string> | undefined) {
+  constructor(
+    records: StartRecords,
+    operationParameters: (resource: string) => ReadonlySet<string> | undefined,
+    bugs: BugInjection = {},
+  ) {
+    this.#bugs = bugs;
     this.#records = records;
     this.#operationParameters = operationParameters;
   }
@@ -114,6 +123,9 @@ export class Dispatcher {
       },
     };
 
+    if (verb === "monitor" && attempt.isSecretOmitted && hasFound(attempt.outcome))
+      this.#visibleWithoutSecret.add(call.resource.id);
+
     const outcome = servedBy === undefined ? attempt.outcome : { ...attempt.outcome, servedBy };
     return { ...attempt, outcome, ...given({ permissions }) };
   }
@@ -127,7 +139,13 @@ export class Dispatcher {
 
   #forget({ resource: { id } }: AgentCall): void {
     this.#endings.delete(id);
+    this.#visibleWithoutSecret.delete(id);
     if (this.#records.mayRun(id)) this.#records.forget(id);
+  }
+
+  /** An agent that cannot log in may find nothing to stop, and nothing afterwards. So it must have found the service before. */
+  #confirmsStop(id: string, { outcome, isSecretOmitted }: Attempt): boolean {
+    return readingOf(outcome) === "stopped" && (!isSecretOmitted || this.#visibleWithoutSecret.has(id));
   }
 
   // --- start and reload ---
@@ -190,7 +208,8 @@ export class Dispatcher {
       if (isReadBack) this.#endings.set(resource.id, { verb, as, hasSucceeded: isDone });
     };
 
-    const attempt = yield* this.#invoke(job, as, { isLenient: true, onBegin: () => note(false) });
+    const isLenient = !isBugInjected(this.#bugs, "stop-needs-secret");
+    const attempt = yield* this.#invoke(job, as, { isLenient, onBegin: () => note(false) });
     if (hasSucceeded(attempt)) note(true);
 
     const isRefused = attempt.permissions === undefined && this.#records.mayRun(resource.id);
@@ -200,7 +219,8 @@ export class Dispatcher {
   *#stop(job: Job): Steps {
     const { call } = job;
     const { id } = call.resource;
-    const as = this.#records.of(id) ?? configuredAs(call);
+    const recorded = isBugInjected(this.#bugs, "stop-uses-configuration") ? undefined : this.#records.of(id);
+    const as = recorded ?? configuredAs(call);
     const attempt = yield* this.#end(job, as);
     const { outcome, missingSecret } = attempt;
 
@@ -214,7 +234,7 @@ export class Dispatcher {
     if (outcome.outcome !== "exit" || outcome.code !== OCF_OK) return attempt;
     if (missingSecret !== undefined) {
       const check = yield* this.#invoke(job, as, { verb: "monitor", isLenient: true });
-      if (readingOf(check.outcome) !== "stopped") {
+      if (!this.#confirmsStop(id, check)) {
         const reason = `Its monitor does not confirm the stop: ${missingSecret}`;
         return withOutcome(attempt, {
           outcome: "error",
@@ -251,7 +271,8 @@ export class Dispatcher {
     else attempt = yield* this.#monitorConfigured(job);
 
     if (!isProbe) return attempt;
-    if (this.#records.mayRun(id)) return call.isPartOfStart ? attempt : withoutRefusal(attempt);
+    if (this.#records.mayRun(id) && !isBugInjected(this.#bugs, "refused-probe-means-stopped"))
+      return call.isPartOfStart ? attempt : withoutRefusal(attempt);
 
     // Nothing was started here. In OCF, `arguments` from a probe means "not running", and bans the resource from the node.
     const { outcome } = attempt;
@@ -265,7 +286,8 @@ export class Dispatcher {
     const { outcome, missingSecret } = attempt;
     const isStopped = readingOf(outcome) === "stopped";
 
-    if (isStopped && (missingSecret === undefined || (ending.verb === "stop" && ending.hasSucceeded))) {
+    const isConfirmed = ending.verb === "stop" && ending.hasSucceeded && this.#confirmsStop(call.resource.id, attempt);
+    if (isConfirmed || (isStopped && missingSecret === undefined)) {
       this.#forget(call);
       return attempt;
     }

@@ -29,6 +29,8 @@ export interface Attempt {
   readonly invalidParameters?: string;
   /** Why a secret was left out, or replaced by its last value. */
   readonly missingSecret?: string;
+  /** That secret had no last value. */
+  readonly isSecretOmitted?: boolean;
   /** The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a restart would only fail. */
   readonly changed?: readonly string[];
 }

@@ -18,6 +18,12 @@ export function readingOf(outcome: AgentOutcome): Reading {
   return rc === OCF_NOT_RUNNING ? "stopped" : "failed";
 }
 
+/** The agent has seen a service, healthy or not. */
+export function hasFound(outcome: AgentOutcome): boolean {
+  const reading = readingOf(outcome);
+  return reading === "active" || reading === "failed";
+}
+
 export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
   const { notes } = attempt.outcome;
   return { ...attempt, outcome: notes === undefined ? outcome : { ...outcome, notes } };

@@ -60,6 +60,21 @@ for (const provider of ["systole", "lab"]) {
       assert.deepEqual([stops(), mayRun()], [true, false]);
     });
 
+    it("is not stopped by an agent that has never seen it without its secret", () => {
+      const { machine, rc, stops, mayRun } = started();
+      const omitted = { ...MISSING, isSecretOmitted: true };
+      machine.restart();
+      machine.override = ({ verb }) => {
+        const code = verb === "monitor" ? 7 : 0;
+        return { ...omitted, outcome: { outcome: "exit", code, reason: "" } };
+      };
+      assert.deepEqual([rc("monitor"), stops(), mayRun()], [1, false, true]);
+
+      machine.restart();
+      machine.override = () => omitted;
+      assert.deepEqual([rc("monitor"), stops(), mayRun()], [0, true, false]);
+    });
+
     it("keeps its record when the earlier parameters fail and the new ones find nothing", () => {
       const { machine, rc, mayRun } = started();
       const outcome = { outcome: "exit", code: 1, reason: "" } as const;
