@@ -71,7 +71,7 @@ export class Components {
       digest,
       nextCallId,
       injectedBug,
-      recorded: config.recorded,
+      recorded: isBugInjected(config, "records-not-reported") ? [] : config.recorded,
       gatherMonitors: config.gatherMonitors === true,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });

@@ -70,8 +70,16 @@ export type Observation =
   /** `others`: the unfinished calls for the same recipient on this node. */
   | (Actor & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
   | (Actor & { readonly seen: "alert-answer"; readonly call: AlertCall; readonly outcome: AlertOutcome })
-  /** The ground truth of a resource has changed. */
-  | { readonly seen: "resource"; readonly node: NodeFacts; readonly resource: string; readonly state: ResourceState }
+  /** The ground truth of a service has changed. `copies`: how many are active on that machine, if it can have several. */
+  | {
+      readonly seen: "resource";
+      readonly node: NodeFacts;
+      readonly resource: string;
+      readonly state: ResourceState;
+      readonly copies?: number;
+    }
+  /** Something has happened that justifies a fence of this machine, even while it is reachable. */
+  | { readonly seen: "fence-cause"; readonly node: NodeFacts; readonly why: string }
   | { readonly seen: "change-asked"; readonly request: ChangeRequest; readonly register: RegisterWrite | undefined }
   /** Possibly a retry. */
   | { readonly seen: "change-sent"; readonly requestId: string; readonly node: NodeFacts }

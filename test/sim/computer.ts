@@ -5,16 +5,20 @@ import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
 import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
+import type { ResourceIdentity } from "../../runtime/services/calls.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
+import { baseName } from "../../runtime/sim/environment.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
 import { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { Watchdog } from "../../runtime/sim/watchdog.ts";
-import { Agents, type AgentWatch } from "./agents.ts";
 import { foundingCib } from "./configuration.ts";
 import type { NodeFacts } from "./observations.ts";
+import { Agents } from "./resources/agents.ts";
+import { SimulatedHost } from "./resources/host.ts";
+import { Services } from "./resources/services.ts";
 import { Settings } from "./settings.ts";
 import { Sinks } from "./sinks.ts";
 import { StoreDisk } from "./store-disk.ts";
@@ -36,7 +40,9 @@ export class Computer implements NodeFacts {
   readonly random: Random;
   readonly clock: Clock;
   readonly disk: Disk;
-  readonly agents: Agents;
+  readonly services: Services;
+  readonly programs: Agents;
+  readonly agents: SimulatedHost;
   readonly settings: Settings;
   readonly watchdog: Watchdog;
   /** Absent: no alerts are configured. */
@@ -49,6 +55,8 @@ export class Computer implements NodeFacts {
   /** Generation of the scheduled start, so that an outdated one does nothing. */
   #plan = 0;
   boots = 0;
+  /** The start records that the present process has found. */
+  recorded: readonly ResourceIdentity[] = [];
   tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
@@ -70,7 +78,11 @@ export class Computer implements NodeFacts {
     this.disk = dials.disk.realStore
       ? new StoreDisk(queue, chance, dials.disk, world.injectedBug)
       : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
-    this.agents = new Agents(queue, this.random.fork("agents"), dials.agents, this.#watch());
+    this.services = new Services((resource, state, copies) =>
+      world.observe({ seen: "resource", node: this, resource, state, copies }),
+    );
+    this.programs = new Agents(this.services, this.random.fork("agents"), dials.agents);
+    this.agents = this.#createHost();
     this.watchdog = new Watchdog(queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () =>
       this.reboot("by its watchdog"),
     );
@@ -81,15 +93,31 @@ export class Computer implements NodeFacts {
     });
   }
 
-  #watch(): AgentWatch {
+  #createHost(): SimulatedHost {
     const world = this.#world;
-    return {
-      changed: (resource, state) => world.observe({ seen: "resource", node: this, resource, state }),
-      began: (resource, call, others) => {
+    return new SimulatedHost({
+      queue: world.queue,
+      random: this.random.fork("host"),
+      services: this.services,
+      agents: this.programs,
+      injectedBug: world.injectedBug,
+      onCall: (call, others) => {
         const incarnation = this.#process?.incarnation ?? 0;
-        world.observe({ seen: "agent-call", node: this, incarnation, resource, call, others });
+        world.observe({
+          seen: "agent-call",
+          node: this,
+          incarnation,
+          resource: baseName(call.resource.id),
+          call,
+          others,
+        });
       },
-    };
+      onFailedStop: (why) => world.observe({ seen: "fence-cause", node: this, why }),
+    });
+  }
+
+  get boot(): string {
+    return `${this.name}.${this.boots}`;
   }
 
   get power(): "on" | "off" {
@@ -101,11 +129,11 @@ export class Computer implements NodeFacts {
   }
 
   state(resource: string): ResourceState {
-    return this.agents.state(resource);
+    return this.services.state(resource);
   }
 
   active(): readonly string[] {
-    return this.agents.active();
+    return this.services.active();
   }
 
   switchPower(power: "on" | "off", why: string): void {
@@ -216,6 +244,7 @@ export class Computer implements NodeFacts {
       this.#world.observe({ seen: "store-opened", node: this, initial });
       this.#incarnation += 1;
       this.settings.read();
+      this.recorded = this.agents.open(this.boot);
       const process = new Process(this.#world, this, this.#incarnation, initial);
       this.#process = process;
       this.#world.observe({ seen: "started", node: this, incarnation: process.incarnation });

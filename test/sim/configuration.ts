@@ -6,6 +6,7 @@ import type { CibPath } from "../../runtime/kernel/messages.ts";
 import { ARBITER } from "../../runtime/services/controller/voters.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Dials } from "./dials.ts";
+import { agentsFor, PROMOTABLE, parametersElement } from "./resources/definitions.ts";
 
 /** A node of the cluster. */
 export interface NodeName {
@@ -24,7 +25,6 @@ const CLUSTER_PROPERTY_SET = "systole-cluster";
 
 export const CLONED = "cache";
 export const CLONE = "cache-everywhere";
-export const PROMOTABLE = "database";
 export const PROMOTABLE_CLONE = "database-everywhere";
 export const GROUP = "shop";
 export const GROUP_MEMBERS = ["catalogue", "basket"] as const;
@@ -50,22 +50,27 @@ function operation(resource: string, name: string, seconds: number, timeout: str
 
 function primitive(
   id: string,
-  type: string,
+  random: Random,
   operations: readonly Element[],
   meta: Readonly<Record<string, string>> = {},
 ): Element {
-  const children = [element("operations", {}, operations)];
+  const children = [element("operations", {}, operations), parametersElement(id, 1)];
   if (Object.keys(meta).length > 0) children.unshift(pairs("meta_attributes", `${id}-meta`, meta));
-  return element("primitive", { id, class: "ocf", provider: "systole", type }, children);
+  return element("primitive", { id, ...random.fork(id).pick(agentsFor(id)) }, children);
 }
 
-function dummy(id: string, monitorSeconds: number, meta: Readonly<Record<string, string>> = {}): Element {
+function monitored(
+  id: string,
+  random: Random,
+  monitorSeconds: number,
+  meta: Readonly<Record<string, string>> = {},
+): Element {
   const operations = [
     operation(id, "monitor", monitorSeconds, "5s"),
     operation(id, "start", 0, "10s"),
     operation(id, "stop", 0, "10s"),
   ];
-  return primitive(id, "dummy", operations, meta);
+  return primitive(id, random, operations, meta);
 }
 
 /** The initial document of a cluster: its nodes, and no resources. */
@@ -144,7 +149,7 @@ export function fullConfiguration(
     "enable-startup-probes": `${dials.startupProbes}`,
   });
   const services = primitiveNames(dials).map((id) =>
-    dummy(id, random.pick([3, 5, 10]), {
+    monitored(id, random, random.pick([3, 5, 10]), {
       ...(random.chance(0.5) ? { "resource-stickiness": `${random.pick([1, 100])}` } : {}),
       ...(random.chance(0.3) ? { "migration-threshold": "3", "failure-timeout": "30s" } : {}),
       ...(random.chance(0.3) ? { priority: `${random.integer(1, 10)}` } : {}),
@@ -152,7 +157,7 @@ export function fullConfiguration(
   );
   const promotable = element("clone", { id: PROMOTABLE_CLONE }, [
     pairs("meta_attributes", `${PROMOTABLE_CLONE}-meta`, { promotable: "true" }),
-    primitive(PROMOTABLE, "stateful", [
+    primitive(PROMOTABLE, random, [
       operation(PROMOTABLE, "monitor", 10, "5s", "Unpromoted"),
       operation(PROMOTABLE, "monitor", 7, "5s", "Promoted"),
     ]),
@@ -163,9 +168,9 @@ export function fullConfiguration(
     element(
       "group",
       { id: GROUP },
-      GROUP_MEMBERS.map((id) => dummy(id, 10)),
+      GROUP_MEMBERS.map((id) => monitored(id, random, 10)),
     ),
-    element("clone", { id: CLONE }, [dummy(CLONED, 10)]),
+    element("clone", { id: CLONE }, [monitored(CLONED, random, 10)]),
     promotable,
   ];
   return element("configuration", {}, [

@@ -71,6 +71,7 @@ export const FAULT_KINDS = [
   "freeze",
   "crash-all",
   "disk-path",
+  "agent-missing",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -92,6 +93,11 @@ export const OPERATION_KINDS = [
   "key-change",
   "ticket",
   "count-attribute",
+  "rename",
+  "change-agent",
+  "change-parameters",
+  "delete",
+  "secret-missing",
 ] as const;
 
 export type OperationKind = (typeof OPERATION_KINDS)[number];
@@ -143,6 +149,11 @@ export interface Dials extends ProcessOptions {
   readonly changeIntervalMs: number;
   readonly operationIntervalMs: number;
   readonly operationWeights: Readonly<Record<OperationKind, number>>;
+  /**
+   * What operators change in a resource: its id, its definition (agent and parameters), or both. With both, nothing tells its successor from an unrelated
+   * resource, so the cluster must be free to stop the old one. An older release loses track of a service after either change.
+   */
+  readonly resourceEdits: "none" | "ids" | "definitions" | "both";
   /** Mean interval between changes of the votes; absent: never. */
   readonly votesIntervalMs?: number;
   /** Mean delay before a crashed process is restarted, and before a machine is powered on again. */
@@ -188,6 +199,7 @@ const HIGHEST_WEIGHTS: Partial<Record<FaultKind, number>> = {
   "store-lost": 0.3,
   "bit-rot": 0.3,
   "agents-fail": 0.5,
+  "agent-missing": 0.5,
   "device-fails": 0.5,
   "graceful-restart": 0.5,
   freeze: 0.2,
@@ -199,6 +211,25 @@ function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, numbe
   // A tie-breaker matters only in a partition.
   if (setup.quorum !== "majority") weights.partition = Math.max(weights.partition, random.fraction());
   return weights;
+}
+
+/** Operations that can leave services running on a node on which the cluster must not stop them. */
+const LEAVE_SERVICES: readonly OperationKind[] = ["node-maintenance", "keep-services", "restart-in-maintenance"];
+
+/** The operations that each kind of run leaves out. */
+const EXCLUDED_OPERATIONS: Readonly<Record<Dials["resourceEdits"], readonly OperationKind[]>> = {
+  none: ["rename", "delete", "change-agent", "change-parameters", "secret-missing"],
+  ids: ["change-agent", "change-parameters"],
+  definitions: ["rename"],
+  both: LEAVE_SERVICES,
+};
+
+/** The same parameters with these changes of resources, and without what would make them unsafe. */
+export function withResourceEdits(dials: Dials, resourceEdits: Dials["resourceEdits"]): Dials {
+  // A node that restarts during maintenance leaves its services, too.
+  const faultWeights = { ...dials.faultWeights, ...(resourceEdits === "both" && { "graceful-restart": 0 }) };
+  const operationWeights = { ...dials.operationWeights, ...tableOf(EXCLUDED_OPERATIONS[resourceEdits], () => 0) };
+  return { ...dials, resourceEdits, faultWeights, operationWeights };
 }
 
 function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDials {
@@ -286,6 +317,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
     changeIntervalMs: random.between(800, 2_200),
     operationIntervalMs: operations.between(5_000, 25_000),
     operationWeights: tableOf(OPERATION_KINDS, (kind) => drawWeight(operations.fork(kind))),
+    resourceEdits: processes.featureLevels === undefined ? operations.pick(["ids", "definitions", "both"]) : "none",
     ...(hasVotes && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
     /** In some runs a supervisor restarts it at once. */
     restartMs: random.between(500, 8_000) * (random.chance(0.25) ? 0.01 : 1),
@@ -317,11 +349,19 @@ export function withoutFaults(dials: Dials): Dials {
   };
 }
 
+/** Such a node reports no start records. */
+export function isOlderRelease({ featureLevels }: Dials, id: number): boolean {
+  return featureLevels?.[id - 1] !== undefined;
+}
+
 /**
- * The same parameters with enable-startup-probes=false. That option asserts that nothing runs unknown to the status, so faults that it makes unsafe are
- * left out: crashes of all processes while their services keep running, and failures that need `resource cleanup`.
+ * The same parameters with enable-startup-probes=false. An older release then takes for stopped whatever the status does not know. So with such nodes, faults
+ * that this makes unsafe are left out: crashes of all processes while their services keep running, and failures that need `resource cleanup`.
  */
 export function withoutProbes(dials: Dials): Dials {
+  const operationWeights = { ...dials.operationWeights, "keep-services": 1 };
+  if (dials.featureLevels === undefined) return { ...dials, startupProbes: false, operationWeights };
+
   const endProcesses = [
     "crash",
     "crash-at-effect",
@@ -336,8 +376,8 @@ export function withoutProbes(dials: Dials): Dials {
     startupProbes: false,
     noQuorumPolicy: "stop",
     agents: { ...dials.agents, failRate: 0, hangRate: 0, lieRate: 0 },
-    faultWeights: { ...dials.faultWeights, ...tableOf(endProcesses, () => 0), "agents-fail": 0 },
-    operationWeights: { ...dials.operationWeights, "keep-services": 1 },
+    faultWeights: { ...dials.faultWeights, ...tableOf(endProcesses, () => 0), "agents-fail": 0, "agent-missing": 0 },
+    operationWeights,
   };
 }
 

@@ -3,6 +3,7 @@
 
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
+import { primitiveNames } from "./configuration.ts";
 import { bearableLossRate, type FaultKind, NO_FAULTS } from "./dials.ts";
 import type { World } from "./world.ts";
 
@@ -41,7 +42,8 @@ export class Faults {
     if (rings !== undefined) rings.honest = true;
     network.repair(bearableLossRate(dials));
     for (const node of nodes) {
-      node.agents.honest = true;
+      node.programs.honest = true;
+      node.agents.missingSecrets.clear();
       if (node.sinks !== undefined) node.sinks.honest = true;
       node.clock.setWallOffset(this.#random.between(-1_000, 1_000));
       if (node.life !== undefined) node.life.effectsUntilCrash = undefined;
@@ -143,6 +145,7 @@ export class Faults {
         return this.#injectDiskFault(kind, node);
       case "resource-dies":
       case "agents-fail":
+      case "agent-missing":
       case "device-fails":
         return this.#injectWorkerFault(kind, node);
     }
@@ -341,22 +344,31 @@ export class Faults {
     return `${node.name}: ${where}`;
   }
 
-  #injectWorkerFault(kind: "resource-dies" | "agents-fail" | "device-fails", node: Computer): string | undefined {
+  #injectWorkerFault(
+    kind: "resource-dies" | "agents-fail" | "agent-missing" | "device-fails",
+    node: Computer,
+  ): string | undefined {
     const { devices } = this.#world;
     switch (kind) {
       case "resource-dies": {
         const active = node.active();
         if (active.length === 0) return undefined;
         const resource = this.#random.pick(active);
-        node.agents.set(resource, this.#random.chance(0.3) ? "failed" : "stopped");
+        node.services.fail(resource, this.#random.chance(0.3) ? "failed" : "stopped");
         return `${resource} on ${node.name}`;
       }
       case "agents-fail":
-        node.agents.failing = true;
+        node.programs.failing = true;
         this.#lasting(5_000, () => {
-          node.agents.failing = false;
+          node.programs.failing = false;
         });
         return node.name;
+      case "agent-missing": {
+        const service = this.#random.pick(primitiveNames(this.#world.dials));
+        node.agents.missingAgents.add(service);
+        this.#lasting(8_000, () => node.agents.missingAgents.delete(service));
+        return `${service} on ${node.name}`;
+      }
       case "device-fails":
         devices.failing = true;
         this.#lasting(8_000, () => {

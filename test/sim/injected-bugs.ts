@@ -26,6 +26,7 @@ const kernel = { layer: "kernel", nodes: 5, minutes: 3, seeds: 30 } as const;
 const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
 const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
 const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
+const records = { ...all, nodes: 3, minutes: 1 } as const;
 const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
 /** No faults and no operations, except those that a scenario adds. */
 const quiet = (dials: Dials): Dials => ({
@@ -189,10 +190,23 @@ const unseenNodes = (dials: Dials): Dials => ({
   restartMs: 8_000,
   operationWeights: { ...NO_OPERATIONS, "member-add-again": 1 },
 });
+/** Older releases report no start records. */
 const upgradesWithoutProbes = (dials: Dials): Dials => ({
-  ...withoutProbes(quiet(dials)),
+  ...withoutProbes({ ...quiet(dials), featureLevels: [3, 3, 3], resourceEdits: "none" }),
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
+
+/** These operations come every few seconds, with these faults. All nodes are of this release. */
+function frequent(operations: Partial<Dials["operationWeights"]>, faults: Partial<Dials["faultWeights"]> = {}) {
+  return ({ featureLevels: _current, ...dials }: Dials): Dials => ({
+    ...quiet(dials),
+    resourceEdits: "rename" in operations ? "both" : "definitions",
+    operationIntervalMs: 1_500,
+    operationWeights: { ...NO_OPERATIONS, ...operations },
+    faultIntervalMs: 2_000,
+    faultWeights: { ...NO_FAULTS, ...faults },
+  });
+}
 
 /** Minorities last long and keep their unpromoted copies. These fail, so that their plans restart them. */
 const demotedMinorities = (dials: Dials): Dials => ({
@@ -365,6 +379,35 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
     checker: "revoked-ticket-returns",
     turn: ticketsAndRestarts,
     text: "a new view has only the tickets of its coordinator",
+  },
+  "stop-uses-configuration": {
+    ...records,
+    turn: frequent({ "change-agent": 1, "change-parameters": 1, undo: 1 }),
+    text: "a service is stopped with the agent and parameters that are configured now",
+  },
+  "stop-needs-secret": {
+    ...records,
+    turn: frequent({ "secret-missing": 1 }),
+    checker: "fenced-without-cause",
+    text: "a stop fails if a secret is missing",
+  },
+  "refused-probe-means-stopped": {
+    ...records,
+    turn: frequent({ "keep-services": 1 }, { "agent-missing": 1 }),
+    checker: "active-twice",
+    text: "a service counts as stopped where its agent cannot run, although it was started there",
+  },
+  "records-not-reported": {
+    ...records,
+    turn: (dials) => withoutProbes(frequent({}, { "crash-all": 0.1 })(dials)),
+    checker: "active-twice",
+    text: "a node does not report what its previous process has started",
+  },
+  "orphan-not-awaited": {
+    ...records,
+    turn: frequent({ rename: 1 }),
+    checker: "active-twice",
+    text: "a renamed service starts while it is still being stopped under its old id",
   },
   "kept-services-not-probed": {
     ...all,

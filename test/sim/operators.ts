@@ -4,6 +4,7 @@
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath, CibVersion } from "../../runtime/kernel/messages.ts";
+import { CONSTRAINTS, RESOURCES } from "../../runtime/model/cib/sections.ts";
 import type { CoordinatorRequest, RequestOutcome } from "../../runtime/services/messages.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
@@ -18,6 +19,7 @@ import {
 import type { RegisterWrite } from "./observations.ts";
 import { endOfOperations, Operations } from "./operations/operations.ts";
 import { newestCib } from "./operations/script.ts";
+import { primitivesOf } from "./resources/definitions.ts";
 import { withVotes } from "./settings.ts";
 import type { World } from "./world.ts";
 
@@ -173,7 +175,7 @@ export class Operators {
       const cib = newestCib(nodes);
       return [
         ...this.#world.members.map(({ id }) => property(standbyPath(id), "standby", "off")),
-        ...primitiveNames(dials).map((id) => property(rolePath(id), "target-role", "Started")),
+        ...primitiveNames(dials).flatMap((service) => roleEdit(cib, service, "Started") ?? []),
         ...(cib === undefined ? [] : endOfOperations(cib)),
       ];
     };
@@ -292,8 +294,11 @@ export class Operators {
   #do(operatorAction: OperatorAction): void {
     const { members, dials } = this.#world;
     const node = this.#random.pick(members);
-    const resource = this.#random.pick(primitiveNames(dials));
-    const ask = (why: string, edit: CibEdit): void => this.#submitWithRetries({ why, edits: [edit] }, undefined);
+    const service = this.#random.pick(primitiveNames(dials));
+    const cib = members.find(({ life }) => life?.cib !== undefined)?.life?.cib;
+    const ask = (why: string, edit: CibEdit | undefined): void => {
+      if (edit !== undefined) this.#submitWithRetries({ why, edits: [edit] }, undefined);
+    };
     switch (operatorAction) {
       case "register":
         this.#writeRegister();
@@ -307,22 +312,15 @@ export class Operators {
         return;
       case "stop":
       case "start":
-        ask(
-          `${operatorAction} ${resource}`,
-          property(rolePath(resource), "target-role", operatorAction === "stop" ? "Stopped" : "Started"),
-        );
+        ask(`${operatorAction} ${service}`, roleEdit(cib, service, operatorAction === "stop" ? "Stopped" : "Started"));
         return;
       case "move":
-        ask(`move ${resource} to ${node.name}`, {
-          edit: "put",
-          parent: CONSTRAINTS,
-          element: preference(resource, node.name),
-        });
+        ask(`move ${service} to ${node.name}`, moveEdit(cib, service, node.name));
         return;
       case "clear":
-        ask(`clear ${resource}`, {
+        ask(`clear ${service}`, {
           edit: "delete",
-          path: [...CONSTRAINTS, { name: "rsc_location", id: `cli-prefer-${resource}` }],
+          path: [...CONSTRAINTS, { name: "rsc_location", id: `cli-prefer-${service}` }],
         });
         return;
       case "cleanup":
@@ -330,6 +328,7 @@ export class Operators {
         return;
       case "fence":
         if (dials.calm) return;
+        this.#world.observe({ seen: "fence-cause", node, why: "an operator asks for it" });
         this.#requestAnywhere((id) => ({ id, request: "fence", node: node.name, action: "reboot", who: "operator" }));
         return;
     }
@@ -343,7 +342,8 @@ export class Operators {
   }
 
   #cleanup(): void {
-    if (!this.#world.dials.startupProbes) return;
+    const { startupProbes, featureLevels } = this.#world.dials;
+    if (!startupProbes && featureLevels !== undefined) return;
     this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 
@@ -353,8 +353,6 @@ export class Operators {
     if (alive.length > 0) this.request(this.#random.pick(alive), request);
   }
 }
-
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
 function standbyPath(node: number): CibPath {
   return [
@@ -366,26 +364,28 @@ function standbyPath(node: number): CibPath {
   ];
 }
 
-function rolePath(resource: string): CibPath {
-  return [
-    { name: "configuration" },
-    { name: "resources" },
-    { name: "primitive", id: resource },
-    { name: "meta_attributes", id: `${resource}-role` },
-    { name: "nvpair", id: `${resource}-role-target-role` },
-  ];
-}
-
 function property(path: CibPath, name: string, value: string): CibEdit {
   return { edit: "set", path, attributes: { name, value } };
 }
 
-function preference(resource: string, node: string): Element {
-  return element("rsc_location", {
-    id: `cli-prefer-${resource}`,
-    rsc: resource,
-    role: "Started",
-    node,
-    score: "INFINITY",
-  });
+/** Undefined if the service is not configured. */
+function roleEdit(cib: Element | undefined, service: string, role: string): CibEdit | undefined {
+  const id = primitivesOf(cib).get(service)?.attributes["id"];
+  if (id === undefined) return undefined;
+
+  const path = [
+    ...RESOURCES,
+    { name: "primitive", id },
+    { name: "meta_attributes", id: `${service}-role` },
+    { name: "nvpair", id: `${service}-role-target-role` },
+  ];
+  return property(path, "target-role", role);
+}
+
+function moveEdit(cib: Element | undefined, service: string, node: string): CibEdit | undefined {
+  const rsc = primitivesOf(cib).get(service)?.attributes["id"];
+  if (rsc === undefined) return undefined;
+
+  const attributes = { id: `cli-prefer-${service}`, rsc, role: "Started", node, score: "INFINITY" };
+  return { edit: "put", parent: CONSTRAINTS, element: element("rsc_location", attributes) };
 }

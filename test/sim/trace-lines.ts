@@ -66,6 +66,8 @@ export function lineOf(seen: Observation): Line | undefined {
       const { admin_epoch: adminEpoch, epoch, num_updates: updates } = seen.cib.attributes;
       return { who: seen.node.name, text: `cib ${adminEpoch}.${epoch}.${updates}` };
     }
+    case "fence-cause":
+      return { who: seen.node.name, text: `may be fenced: ${seen.why}` };
     case "store-lost":
       return { who: seen.node.name, text: "its store is lost" };
     case "access":

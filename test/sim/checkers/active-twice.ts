@@ -1,7 +1,8 @@
-// Violation: a primitive is active, or promoted, on two machines at once. With storage fencing, only machines with access count.
+// Violation: a service is active twice, or promoted on two machines, whatever its resource is called. With storage fencing, only machines with access count.
 
-import { PROMOTABLE, singleResources } from "../configuration.ts";
+import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type Observation } from "../observations.ts";
+import { PROMOTABLE } from "../resources/definitions.ts";
 
 export class ActiveTwice implements Checker {
   readonly name = "active-twice";
@@ -10,6 +11,7 @@ export class ActiveTwice implements Checker {
   readonly #reported = new Set<string>();
 
   see(seen: Observation, facts: Facts): string | undefined {
+    if (seen.seen === "resource" && (seen.copies ?? 1) > 1) return `${seen.resource} runs twice on ${seen.node.name}`;
     if (seen.seen === "resource") return this.#check(seen.resource, facts);
     if (seen.seen !== "access") return undefined;
     return seen.node

@@ -13,6 +13,7 @@ import { ChangeAppliedTwice } from "./change-applied-twice.ts";
 import { ChangeRefusedAndMade } from "./change-refused-and-made.ts";
 import { ConfigurationsDifferAfterHealing } from "./configurations-differ-after-healing.ts";
 import { DiskForgets } from "./disk-forgets.ts";
+import { FencedWithoutCause } from "./fenced-without-cause.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 import { MinorityKeepsRunning } from "./minority-keeps-running.ts";
 import { NeedlessFence } from "./needless-fence.ts";
@@ -69,6 +70,7 @@ export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new TwiceInOneView(),
     new UnfencedWithoutReboot(),
     new NeedlessFence(),
+    new FencedWithoutCause(),
     new RemovedNodeFenced(),
     new RevokedTicketReturns(),
   ];

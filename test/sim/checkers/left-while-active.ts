@@ -1,8 +1,9 @@
 // Violation: a node leaves cleanly while it still runs a resource that it has handled, or that ran when its incarnation began. The others will start it without
 // a fence. (A late start by a call of an earlier incarnation does not count.) In maintenance nothing is stopped, and the status records what stays.
 
-import { CLONED, PROMOTABLE, singleResources } from "../configuration.ts";
+import { CLONED, singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { PROMOTABLE, serviceOf } from "../resources/definitions.ts";
 import { isUnmanaged } from "./unmanaged.ts";
 
 export class LeftWhileActive implements Checker {
@@ -25,7 +26,8 @@ export class LeftWhileActive implements Checker {
     }
     if (seen.seen === "started") this.#found.set(seen.node, new Set(seen.node.active()));
     if (seen.seen === "resource" && seen.state === "stopped") this.#found.get(seen.node)?.delete(seen.resource);
-    if (seen.seen === "agent-call") this.#handled.add(`${seen.node.name} ${seen.incarnation} ${seen.resource}`);
+    if (seen.seen === "agent-call")
+      this.#handled.add(`${seen.node.name} ${seen.incarnation} ${serviceOf(seen.resource)}`);
     if (seen.seen !== "ended" || !seen.clean || this.#unmanaged.has(seen.node)) return undefined;
     const known = new Set([...singleResources(facts.dials), CLONED, PROMOTABLE]);
     const found = this.#found.get(seen.node);

@@ -6,6 +6,7 @@
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { primitivesOf, serviceOf } from "../resources/definitions.ts";
 import { isUnmanaged } from "./unmanaged.ts";
 
 /** Time allowed for a minority to form, probe its resources and stop them in order. */
@@ -25,8 +26,8 @@ export class MinorityKeepsRunning implements Checker {
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "agent-call") {
-      this.#handled.add(`${seen.node.name} ${seen.incarnation} ${seen.resource}`);
-      if (seen.call.verb === "stop") this.#stopped.set(`${seen.node.name} ${seen.resource}`, facts.nowMs);
+      this.#handled.add(`${seen.node.name} ${seen.incarnation} ${serviceOf(seen.resource)}`);
+      if (seen.call.verb === "stop") this.#stopped.set(`${seen.node.name} ${serviceOf(seen.resource)}`, facts.nowMs);
     } else if (seen.seen === "view") {
       const minority = seen.view.members.length * 2 <= facts.dials.nodes;
       const known = this.#since.get(seen.node);
@@ -89,7 +90,8 @@ function isLost({ attributes }: Element): boolean {
 }
 
 /** A mandatory order stops another resource first, and the status says that a lost node may run that resource. */
-function waitsForLostNode(cib: Element, resource: string): boolean {
+function waitsForLostNode(cib: Element, service: string): boolean {
+  const resource = primitivesOf(cib).get(service)?.attributes["id"];
   const orders = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_order");
   const lost = childrenNamed(childNamed(cib, "status"), "node_state").filter(isLost);
   return orders.some(({ attributes: { first, then: other, kind = "Mandatory" } }) => {

@@ -4,6 +4,7 @@
 import type { Incarnation, NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";
+import { serviceOf } from "../resources/definitions.ts";
 import { usesWatchdogs } from "../setups.ts";
 
 export class RecoveryBeforeFence implements Checker {
@@ -31,13 +32,14 @@ export class RecoveryBeforeFence implements Checker {
       }
     }
     if (seen.seen !== "agent-call" || seen.call.verb !== "start") return undefined;
+    const service = serviceOf(seen.resource);
     this.#single ??= new Set(singleResources(facts.dials));
-    if (!this.#single.has(seen.resource)) return undefined;
+    if (!this.#single.has(service)) return undefined;
     for (const [node, held] of this.#held) {
       // A node that is fenced by its own watchdog may have stopped everything instead.
-      const isStopped = usesWatchdogs(facts.dials.setup) && !node.active().includes(seen.resource);
-      if (node.power === "on" && node !== seen.node && held.resources.has(seen.resource) && !isStopped) {
-        return `${seen.node.name} starts ${seen.resource}; ${node.name} ran it when it was lost and has not been off since`;
+      const isStopped = usesWatchdogs(facts.dials.setup) && !node.active().includes(service);
+      if (node.power === "on" && node !== seen.node && held.resources.has(service) && !isStopped) {
+        return `${seen.node.name} starts ${service}; ${node.name} ran it when it was lost and has not been off since`;
       }
     }
     return undefined;

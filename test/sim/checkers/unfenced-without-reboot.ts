@@ -3,6 +3,7 @@
 
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { serviceOf } from "../resources/definitions.ts";
 
 interface CutOff {
   readonly ran: ReadonlySet<string>;
@@ -21,7 +22,8 @@ export class UnfencedWithoutReboot implements Checker {
       // Back in time: the cluster may never have learnt of the cut.
       const isBack = seen.standing.established && seen.standing.primary;
       if (isBack && this.#cutOff.get(seen.node)?.recovery === undefined) this.#cutOff.delete(seen.node);
-    } else if (seen.seen === "agent-call" && seen.call.verb === "start") this.#started(seen.node, seen.resource);
+    } else if (seen.seen === "agent-call" && seen.call.verb === "start")
+      this.#started(seen.node, serviceOf(seen.resource));
     if (seen.seen !== "access") return undefined;
     const { node, hasAccess } = seen;
     const recovery = this.#cutOff.get(node)?.recovery;

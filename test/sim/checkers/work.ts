@@ -3,10 +3,10 @@
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { WORLD_EPOCH_MS } from "../../../runtime/sim/clock.ts";
-import { baseName } from "../../../runtime/sim/environment.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { singleResources } from "../configuration.ts";
 import { canWrite, type Facts } from "../observations.ts";
+import { primitivesOf, serviceOf } from "../resources/definitions.ts";
 
 /** Says what is missing; undefined when nothing is. */
 export function workMissing(facts: Facts): string | undefined {
@@ -22,9 +22,9 @@ export function workMissing(facts: Facts): string | undefined {
   const wanted = new Set<string>();
   for (const { resource, node, role } of plan.placements) {
     if (node === undefined || role === "Stopped") continue;
-    wanted.add(baseName(resource));
+    wanted.add(serviceOf(resource));
     const computer = facts.nodes.find((each) => each.name === node);
-    const state = computer?.state(baseName(resource));
+    const state = computer?.state(serviceOf(resource));
     if (
       childNamed(childNamed(childNamed(cib, "configuration"), "resources"), "primitive", resource)?.attributes[
         "class"
@@ -35,7 +35,12 @@ export function workMissing(facts: Facts): string | undefined {
     if (!right) return `${resource} should be ${role} on ${node} and is ${state}`;
     if (computer !== undefined && !canWrite(facts, computer)) return `${node} runs ${resource} without its storage`;
   }
-  const idle = singleResources(facts.dials).filter((resource) => !wanted.has(resource));
+
+  const configured = primitivesOf(cib);
+  const leftover = facts.members.flatMap((node) => node.active()).find((service) => !configured.has(service));
+  if (leftover !== undefined) return `${leftover} is deleted, and still runs`;
+
+  const idle = singleResources(facts.dials).filter((service) => configured.has(service) && !wanted.has(service));
   return idle.length === 0 ? undefined : `nothing runs ${idle.join(", ")}`;
 }
 

@@ -1,6 +1,8 @@
 // Everything as in production: kernel, services and scheduler in one machine.
 
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { createNode } from "../../../runtime/services/node.ts";
+import type { ScheduleOptions } from "../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { wantedVoters } from "../../../runtime/services/validation.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
@@ -8,6 +10,7 @@ import { allCheckers } from "../checkers/all.ts";
 import { filesMissing } from "../checkers/files.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import { workMissing } from "../checkers/work.ts";
+import { isOlderRelease } from "../dials.ts";
 import type { Layer } from "../layer.ts";
 import type { Facts } from "../observations.ts";
 import { kernelConfig } from "./kernel.ts";
@@ -29,13 +32,15 @@ export const allLayers: Layer = {
       kernel: kernelConfig(world, computer),
       voters: wantedVoters(computer.settings.votes, world.dials.arbiter && { cluster: "sim" }),
       injectedBug: world.injectedBug,
-      schedule,
+      schedule: (cib: Element, options: ScheduleOptions) =>
+        schedule(cib, { ...options, injectedBug: world.injectedBug }),
       plansInBackground: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,
       md5Hex,
       random: () => random.fraction(),
       detectionTimeoutMs: world.dials.detectionTimeoutMs,
-      boot: `${computer.name}.${computer.boots}`,
+      boot: computer.boot,
+      recorded: isOlderRelease(world.dials, computer.id) ? [] : computer.recorded,
       tickets: computer.tickets,
       runId: `00000000-0000-4000-8000-${life}`,
       epochMs: computer.clock.epochMs(world.nowMs),

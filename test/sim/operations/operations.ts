@@ -24,6 +24,7 @@ import {
 } from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
+import { changeAgent, changeParameters, deleteAndCreate, loseSecret, rename } from "./services.ts";
 import { grantAndRevoke } from "./tickets.ts";
 
 const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
@@ -42,6 +43,11 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "key-change": changeKey,
   ticket: grantAndRevoke,
   "count-attribute": countAttribute,
+  rename,
+  "change-agent": changeAgent,
+  "change-parameters": changeParameters,
+  delete: deleteAndCreate,
+  "secret-missing": loseSecret,
 };
 
 /** One operator looks after the files of the nodes, so these never overlap. */
