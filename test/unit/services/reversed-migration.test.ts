@@ -1,4 +1,4 @@
-// Tests a live migration whose reason goes away while it runs: the machine must never boot again.
+// Tests a live migration whose plan is aborted while it runs: the machine must neither boot again nor be lost.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,7 +20,8 @@ const locate = (node: string, score: string): CibEdit => ({
 function migrating(during: AgentCall["verb"]) {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>`;
   const meta = `<meta_attributes id="m"><nvpair id="m-a" name="allow-migrate" value="true"/></meta_attributes>`;
-  const vm = `<primitive id="vm" class="ocf" provider="heartbeat" type="VirtualDomain">${meta}</primitive>`;
+  const parameters = `<instance_attributes id="p"><nvpair id="p-c" name="config" value="old"/></instance_attributes>`;
+  const vm = `<primitive id="vm" class="ocf" provider="heartbeat" type="VirtualDomain">${meta}${parameters}</primitive>`;
   const backup = `<primitive id="backup" class="ocf" provider="heartbeat" type="Dummy"/>`;
   const constraints = `<rsc_location id="vm-n2" rsc="vm" node="n2" score="100"/><rsc_order id="after" first="vm" then="backup"/>
     <rsc_location id="backup-n2" rsc="backup" node="n2" score="INFINITY"/>`;
@@ -33,17 +34,19 @@ function migrating(during: AgentCall["verb"]) {
   cluster.run(SETTLE_MS);
 
   const calls: string[] = [];
-  cluster.onAgentCall = (node, { verb, resource }) => {
+  const arrivals: AgentCall["parameters"][] = [];
+  cluster.onAgentCall = (node, { verb, resource, parameters }) => {
     if (resource.id === "vm" && verb !== "monitor") calls.push(`${verb} ${node}`);
+    if (verb === "migrateFrom") arrivals.push(parameters);
     return undefined;
   };
-  const change = (edit: CibEdit) =>
-    cluster.input(2, { type: "change", request: { id: `${cluster.nowMs}`, who: "test", why: "test", edits: [edit] } });
+  const change = (...edits: CibEdit[]) =>
+    cluster.input(2, { type: "change", request: { id: `${cluster.nowMs}`, who: "test", why: "test", edits } });
 
   cluster.agentMs.set(`${during} vm`, SLOW_MS);
   change(locate("n3", "200"));
   cluster.run(SETTLE_MS, () => calls.some((call) => call.startsWith(during)));
-  return { cluster, calls, change };
+  return { cluster, calls, arrivals, change };
 }
 
 const THERE = ["migrateTo n2", "migrateFrom n3", "stop n2"];
@@ -73,12 +76,53 @@ test("the next coordinator completes the migration", () => {
   assert.deepEqual(calls, [...THERE, ...BACK]);
 });
 
-test("a machine that is to stop is not made to arrive", () => {
-  const { cluster, calls, change } = migrating("migrateTo");
-  const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "vm" }];
-  const pair = [...path, { name: "meta_attributes", id: "m" }, { name: "nvpair", id: "m-r" }];
-  change({ edit: "set", path: pair, attributes: { name: "target-role", value: "Stopped" } });
+const VM = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "vm" }];
+const setPair = (set: string, id: string, name: string, value: string): CibEdit => ({
+  edit: "set",
+  path: [...VM, { name: set, id }, { name: "nvpair", id: `${id}-${name[0]}` }],
+  attributes: { name, value },
+});
+const deleteConstraint = (name: string, id: string): CibEdit => ({
+  edit: "delete",
+  path: [...CONSTRAINTS, { name, id }],
+});
+
+const CHANGES: Record<string, { edits: CibEdit[]; where: string[] }> = {
+  "is to stop": { edits: [setPair("meta_attributes", "m", "target-role", "Stopped")], where: [] },
+  "gets other parameters": { edits: [setPair("instance_attributes", "p", "config", "new")], where: ["n3"] },
+  "is deleted": {
+    edits: [
+      deleteConstraint("rsc_order", "after"),
+      ...["vm-n2", "vm-n3"].map((id) => deleteConstraint("rsc_location", id)),
+      { edit: "delete", path: VM },
+    ],
+    where: [],
+  },
+};
+
+for (const [name, { edits, where }] of Object.entries(CHANGES)) {
+  for (const isCoordinatorLost of [false, true]) {
+    test(`a machine that ${name} arrives as it has left, and then stops${isCoordinatorLost ? ", under a new coordinator" : ""}`, () => {
+      const { cluster, calls, arrivals, change } = migrating("migrateTo");
+      change(...edits);
+      cluster.run(SLOW_MS / 2);
+      if (isCoordinatorLost) {
+        cluster.kill(1);
+        cluster.view([2, 3]);
+      }
+      cluster.run(SETTLE_MS);
+
+      assert.deepEqual(arrivals, [{ config: "old" }]);
+      assert.deepEqual(calls.slice(2, 4).toSorted(), ["stop n2", "stop n3"]);
+      assert.deepEqual(cluster.where("vm"), where);
+    });
+  }
+}
+
+test("a cleanup does not interrupt a migration", () => {
+  const { cluster, calls } = migrating("migrateTo");
+  cluster.input(1, { type: "request", request: { id: "cleanup", request: "cleanup", who: "test" } });
   cluster.run(SETTLE_MS);
 
-  assert.deepEqual(calls.toSorted(), ["migrateTo n2", "stop n2", "stop n3"]);
+  assert.deepEqual(calls, THERE);
 });

@@ -15,8 +15,7 @@ import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf, nodeName, nodeNamed } from "../effects.ts";
-import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
-import { FenceRetries } from "../fencing/fence-retries.ts";
+import { isConfigured } from "../maintenance/kept-services.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
 import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
@@ -25,12 +24,14 @@ import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
 import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
+import { Arrivals } from "./arrivals.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { Deliveries } from "./deliveries.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
 import { isProbe, metaOf, operationOf } from "./operations.ts";
 import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
+import { PlannedFences } from "./planned-fences.ts";
 import { Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { writeResult } from "./write-result.ts";
@@ -43,30 +44,31 @@ type Wanted = (action: GraphAction) => boolean;
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
   readonly deliveries = new Deliveries();
+  readonly #fences = new PlannedFences();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
-  /** Actions that wait for a fence, by target name. */
-  readonly #fences = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
-  readonly #retries = new FenceRetries();
   readonly #operationRetries = new OperationRetries();
   readonly #recorded = new RecordedResults();
   /** The resource sets blocked by operations of other transitions. */
   #held = new Set<string>();
+  /** A deleted resource is still starting. Without a result it is no orphan yet, so the plan does not wait for its stop. */
+  #isOrphanStarting = false;
   #lastWarning = "";
   #probes: Probes | undefined;
   readonly #sync = new OperationSync();
   /** Cache, by action id. */
   readonly #operations = new Map<number, Operation>();
   readonly #aborted = new AbortedTransitions();
+  readonly #arrivals = new Arrivals();
   readonly #preNotifications = new PreNotifications();
   #offsets = { start: "INFINITY", stop: "INFINITY" };
 
   /** Starts a new transition and aborts the previous one. */
   begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
     if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
-    this.run = new TransitionRun(this.#retries.unblockShutdowns(graph), number, reason);
+    this.run = new TransitionRun(this.#fences.retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
-    this.#fences.clear();
+    this.#fences.transitionEnded();
     this.#offsets = {
       start: graph.attributes["failed-start-offset"] ?? "INFINITY",
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
@@ -84,13 +86,13 @@ export class TransitionEngine {
     this.deliveries.viewChanged();
     this.#sync.begin(members, nowMs);
     this.#recorded.clear();
-    this.#retries.clear();
+    this.#fences.retries.clear();
     this.#preNotifications.clear();
   }
 
   /** True after a failed fence. */
   get waitsToFence(): boolean {
-    return this.#retries.hasFailures;
+    return this.#fences.retries.hasFailures;
   }
 
   /** Resets the backoff after an operator's change. */
@@ -99,25 +101,26 @@ export class TransitionEngine {
   }
 
   fenceDevicesChanged(): void {
-    this.#retries.resetBackoff();
+    this.#fences.retries.resetBackoff();
   }
 
   clear(): void {
     this.run = undefined;
     this.pendingOperations.clear();
-    this.#fences.clear();
-    this.#retries.clear();
+    this.#fences.transitionEnded();
+    this.#fences.retries.clear();
     this.#sync.clear();
     this.#recorded.clear();
     this.#held.clear();
     this.#aborted.clear();
+    this.#arrivals.clear();
     this.#preNotifications.clear();
     this.#operationRetries.clear();
   }
 
   deadlineMs(nowMs: number): number | undefined {
     const retryMs = this.isOver ? undefined : this.#operationRetries.deadlineMs(nowMs);
-    const fenceMs = this.#retries.deadlineMs(this.run?.fenceTargets ?? [], nowMs);
+    const fenceMs = this.#fences.retries.deadlineMs(this.run?.fenceTargets ?? [], nowMs);
     return earliest(this.pendingOperations.deadlineMs(), this.#sync.deadlineMs, fenceMs, retryMs);
   }
 
@@ -127,6 +130,9 @@ export class TransitionEngine {
     if (run === undefined) return;
     if (this.#sync.isOver) this.#finishOld(context);
     this.#held = this.pendingOperations.setsOfOthers(run.number, this.#related);
+    const starting = this.pendingOperations.startedByOthers(run.number);
+    this.#isOrphanStarting = starting.some((resource) => !isConfigured(context.writer.working, resource));
+
     // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
     for (let round = 0; round <= run.size; round++) if (!this.#startSome(run, context, isWanted)) return;
   }
@@ -191,10 +197,11 @@ export class TransitionEngine {
     }
     const { pendingOperations } = this;
     if (this.#isHeld(resource) || pendingOperations.isFull(run.graph, members)) return false;
+    if (this.#isOrphanStarting && (action.operation === "start" || isProbe(action))) return false;
     if (pendingOperations.atMigrationLimit(run.graph, action, node.id)) return false;
     // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
-    if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
+    if (logsIn && this.#fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
     const mayActivate = context.primary || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
@@ -208,8 +215,10 @@ export class TransitionEngine {
     return true;
   }
 
-  /** Sends the notifications that aborted transitions still owe. */
+  /** Sends the arrivals and notifications that aborted transitions still owe. */
   #finishOld(context: ControllerContext): void {
+    this.#arrivals.send(this.run?.number, this.pendingOperations, context);
+
     for (const { run, action } of this.#aborted.candidates) {
       const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
       const incarnation = node === undefined ? undefined : context.incarnationOf(node.id);
@@ -235,6 +244,7 @@ export class TransitionEngine {
       return;
     }
     this.#preNotifications.begins(operation);
+    this.#arrivals.begins(operation, run, context.config.runId);
     const delayMs = operation.startDelayMs + operation.timeoutMs + run.graph.clusterDelayMs;
     this.pendingOperations.add({
       operation,
@@ -307,7 +317,7 @@ export class TransitionEngine {
   }
 
   #tryCluster(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
-    if (action.operation === "stonith") return this.#tryFence(run, action, context);
+    if (action.operation === "stonith") return this.#fences.tryStart(run, action, context);
     if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
     const node = nodeNamed(context.config, action.nodeId ?? action.node);
     if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(run, node)) return false;
@@ -322,45 +332,12 @@ export class TransitionEngine {
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
   }
 
-  #tryFence(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
-    const target = action.node ?? "";
-    if (this.#retries.isPaused(target, context.nowMs)) return false;
-    const wanted = fenceActionOf(action);
-    // Outside a primary view, the other node of a pair may just have cut this one off, and relies on that.
-    if (wanted === "on" && !context.primary) return false;
-    run.start(action.id);
-    const waiting = { id: action.id, isOn: wanted === "on" };
-    if (isBugInjected(context.config, "recovery-before-fence")) run.confirm(action.id);
-    else this.#fences.set(target, [...(this.#fences.get(target) ?? []), waiting]);
-    if (this.#retries.request(target, wanted))
-      context.emit({ type: "fence", ...fenceOrderOf(action, run.graph.stonithTimeoutMs, context.writer.working) });
-    return true;
-  }
-
   fenceDropped(target: string): void {
-    this.#fences.delete(target);
-    this.#retries.dropped(target);
+    this.#fences.dropped(target);
   }
 
-  /** The controller has already updated the status. */
   fenceEnded(record: FenceRecord, ok: boolean, context: ControllerContext): void {
-    const all = this.#fences.get(record.target) ?? [];
-    // An "on" does not complete an action that waits for "off".
-    const waiting = all.filter(({ isOn }) => isOn === (record.action === "on"));
-    this.#fences.set(
-      record.target,
-      all.filter((one) => !waiting.includes(one)),
-    );
-    if (ok) {
-      this.#retries.succeeded(record.target);
-      for (const { id } of waiting) this.run?.confirm(id);
-      // An operator's fence or confirmation makes the planned fence unnecessary.
-      if (waiting.length === 0) context.replan(`${record.target} is off`);
-      return;
-    }
-    this.#retries.failed(record.target, context.nowMs);
-    for (const { id } of waiting) this.run?.fail(id);
-    context.replan(`fencing of ${record.target} failed`);
+    this.#fences.ended(this.run, record, ok, context);
   }
 
   result(result: OperationResult, context: ControllerContext): void {
@@ -418,6 +395,8 @@ export class TransitionEngine {
     const { run } = this;
     const { action, resource } = result.operation;
     if (!failed) this.#preNotifications.ended(result.node, result.operation);
+    if (pending !== undefined) this.#arrivals.ended(pending, failed);
+
     if (pending === undefined) {
       context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported something new`);
     } else if (run !== undefined && pending.transition === run.number) {

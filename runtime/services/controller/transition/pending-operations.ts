@@ -120,6 +120,16 @@ export class PendingOperations {
     return sets;
   }
 
+  /** The resources that other transitions are starting. */
+  startedByOthers(transition: number): string[] {
+    const resources: string[] = [];
+    for (const { transition: owner, operation } of this.#pending.values()) {
+      const isStart = operation.action === "start" || operation.action === "migrate_from";
+      if (isStart && owner !== transition) resources.push(operation.resource.id);
+    }
+    return resources;
+  }
+
   /** Makes related operations of other transitions block this one. Returns false if there are none. */
   hold(transition: number, resource: string, related: Related): boolean {
     const set = related.setOf(resource);

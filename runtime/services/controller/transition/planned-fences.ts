@@ -1,0 +1,71 @@
+// The fences that a transition has requested, and the actions that wait for them.
+
+import { isBugInjected } from "../../../kernel/injected-bug.ts";
+import type { FenceRecord } from "../../fencer/fencer.ts";
+import type { GraphAction } from "../../transition.ts";
+import type { ControllerContext } from "../effects.ts";
+import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
+import { FenceRetries } from "../fencing/fence-retries.ts";
+import type { TransitionRun } from "./run.ts";
+
+export class PlannedFences {
+  /** Outlive the transition. */
+  readonly retries = new FenceRetries();
+  /** By target name. */
+  readonly #waiting = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
+
+  /** Unfencing does not count. */
+  get isFencing(): boolean {
+    return [...this.#waiting.values()].flat().some(({ isOn }) => !isOn);
+  }
+
+  transitionEnded(): void {
+    this.#waiting.clear();
+  }
+
+  /** Returns false if the fence has to wait. */
+  tryStart(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
+    const target = action.node ?? "";
+    if (this.retries.isPaused(target, context.nowMs)) return false;
+    const wanted = fenceActionOf(action);
+    // Outside a primary view, the other node of a pair may just have cut this one off, and relies on that.
+    if (wanted === "on" && !context.primary) return false;
+
+    run.start(action.id);
+    const waiting = { id: action.id, isOn: wanted === "on" };
+    if (isBugInjected(context.config, "recovery-before-fence")) run.confirm(action.id);
+    else this.#waiting.set(target, [...(this.#waiting.get(target) ?? []), waiting]);
+
+    if (this.retries.request(target, wanted))
+      context.emit({ type: "fence", ...fenceOrderOf(action, run.graph.stonithTimeoutMs, context.writer.working) });
+    return true;
+  }
+
+  dropped(target: string): void {
+    this.#waiting.delete(target);
+    this.retries.dropped(target);
+  }
+
+  /** The controller has already updated the status. */
+  ended(run: TransitionRun | undefined, record: FenceRecord, ok: boolean, context: ControllerContext): void {
+    const all = this.#waiting.get(record.target) ?? [];
+    // An "on" does not complete an action that waits for "off".
+    const waiting = all.filter(({ isOn }) => isOn === (record.action === "on"));
+    this.#waiting.set(
+      record.target,
+      all.filter((fence) => !waiting.includes(fence)),
+    );
+
+    if (ok) {
+      this.retries.succeeded(record.target);
+      for (const { id } of waiting) run?.confirm(id);
+      // An operator's fence or confirmation makes the planned fence unnecessary.
+      if (waiting.length === 0) context.replan(`${record.target} is off`);
+      return;
+    }
+
+    this.retries.failed(record.target, context.nowMs);
+    for (const { id } of waiting) run?.fail(id);
+    context.replan(`fencing of ${record.target} failed`);
+  }
+}
