@@ -134,18 +134,67 @@ test("a release is refused while a member cannot carry it out", () => {
   assert.equal(rig.answers.get("cleanup")?.outcome, "refused");
 });
 
-test("a failover does not wait for the stop of an unrelated orphan", () => {
-  const rig = new Rig(primitive("old", PLUGIN), "n3");
-  rig.configure(primitive("old", PLUGIN) + primitive("db"), "n2");
+test("a renamed service with another agent waits for the old one, although a node is lost meanwhile", () => {
+  const rig = new Rig(primitive("old"), "n3");
   rig.agentMs.set("stop old", 15_000);
   rig.after(1000, () => {
     rig.kill(2);
     rig.view([1, 3]);
   });
-  rig.changes.length = 0;
-  rig.configure(primitive("db"), "n2");
-  assert.match(rig.done[1] ?? "", /^start db/);
-  assert.ok(rig.gapMs < 5000);
+  rig.configure(primitive("new", PLUGIN), "n1");
+  assert.deepEqual(rig.done, ["stop old n3", "start new n1"]);
+  assert.ok(rig.gapMs >= 15_000);
+});
+
+test("a service that is renamed while it starts is stopped before it starts under its new id", () => {
+  const rig = new Rig("", "n3");
+  rig.agentMs.set("start old", 30_000);
+  rig.configure(
+    `<primitive id="old" ${SCRIPT}><operations><op id="o-s" name="start" interval="0" timeout="60s"/></operations></primitive>`,
+    "n3",
+  );
+  rig.configure(primitive("new"), "n2");
+  assert.deepEqual(rig.done, ["start old n3", "stop old n3", "start new n2"]);
+});
+
+test("a renamed service does not start while the old one is left running, and an unrelated one does", () => {
+  const rig = new Rig(primitive("old"), "n3");
+  rig.configure(primitive("new") + primitive("other", SCRIPT, "2"), "n2", { "stop-orphan-resources": "false" });
+  assert.deepEqual(rig.done, ["start other n2"]);
+});
+
+for (const renamed of ["fs", "fs, db and ip"]) {
+  test(`a group stops in reverse order after a rename of ${renamed}`, () => {
+    const order = ["ip", "db", "fs"];
+    const group = (suffix: string) => {
+      const idOf = (name: string) => (renamed.includes(name) ? name + suffix : name);
+      return `<group id="g">${["fs", "db", "ip"].map((name) => primitive(idOf(name), SCRIPT, name)).join("")}</group>`;
+    };
+    const rig = new Rig(group(""), "n3");
+    for (const name of order) rig.agentMs.set(`stop ${name}`, 2000);
+    rig.configure(group("2"), "n3");
+
+    const stops = rig.changes.filter(({ what }) => what.startsWith("stop"));
+    assert.deepEqual(
+      stops.map(({ what }) => what.split(" ")[1]),
+      order,
+    );
+    assert.ok(stops.slice(1).every(({ atMs }, index) => atMs - (stops[index]?.atMs ?? atMs) >= 2000));
+  });
+}
+
+test("without probes, a released service that is still configured is found again", () => {
+  const options = { "enable-startup-probes": "false" };
+  const rig = new Rig(primitive("db"), "n3", options);
+  rig.featureLevel = 6;
+  rig.view([1, 2, 3]);
+  rig.configure(primitive("db"), "n2", options);
+  rig.cleanUp({ resource: "db", release: true });
+  rig.run(SETTLE_MS);
+  assert.deepEqual(
+    [rig.answers.get("cleanup")?.outcome, rig.done, rig.services],
+    ["done", ["release db n3"], ["script:1 n3"]],
+  );
 });
 
 for (const [name, forget] of Object.entries({
