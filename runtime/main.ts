@@ -114,6 +114,7 @@ function childEnvironment(): Readonly<Record<string, string>> {
 }
 
 function createMachine(config: NodeConfig, start: NodeStart, initial: StoreInitial, planner: Planner): NodeMachine {
+  const cib = initial.cib ?? emptyCib();
   return createNode(
     {
       self: config.self.id,
@@ -137,12 +138,12 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
-      tickets: start.tickets,
+      tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
     },
-    { ...initial, cib: initial.cib ?? emptyCib() },
+    { ...initial, cib },
   );
 }
 

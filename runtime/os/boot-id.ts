@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
+import { bootId, processFacts } from "./processes/proc.ts";
 
 /** A container can restart, even on another machine, while its machine keeps running. */
 const CONTAINER_MARKERS = ["/.dockerenv", "/run/.containerenv", "/run/systemd/container"];
@@ -14,6 +15,12 @@ export function machineBootId(root = ""): string | undefined {
   if (!/^[0-9a-f]{32}$/.test(machine) || boot === "") return undefined;
   // machine-id(5) asks not to expose the raw id.
   return `${createHash("sha256").update(`systole ${machine}`).digest("hex").slice(0, 16)}.${boot}`;
+}
+
+/** Changes with each boot, and with each restart of the container, which the first process tells. Empty where it is not known. */
+export function containerBootId(): string {
+  const [boot, first] = [bootId(), processFacts(1)];
+  return boot === undefined ? "" : `${boot}.${first?.startTicks ?? 0}`;
 }
 
 function readOrEmpty(path: string): string {

@@ -1,11 +1,12 @@
-// Tests a plugin that needs this release, in a cluster that still has a real node of an earlier one.
+// Tests real nodes of earlier releases: a plugin that needs this one, and a ticket that only such a node has.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ticketsOf } from "../../runtime/model/edits/ticket.ts";
 import { eventually } from "../eventually.ts";
-import { Cluster } from "../lab/cluster.ts";
+import { Cluster, configuration } from "../lab/cluster.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 
 const agent = (name: string, stop: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
@@ -60,4 +61,23 @@ test("a plugin that uses newer members of ctx is refused until the older nodes a
   cluster.start(old);
   await cluster.together(fresh, old);
   assert.equal((await install("add", "newer", newer)).ok, true);
+});
+
+test("a site of one node keeps its ticket through an upgrade", { skip: releaseMissing("7e4af94") }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  await cluster.startAll(releaseProgram("7e4af94"));
+  const constraints = '<rsc_ticket id="needs" rsc="app" ticket="paris"/>';
+  const options = { "stonith-enabled": "false" };
+  await cluster.give(node, configuration(cluster, { fencing: "", options, constraints }));
+  assert.equal((await cluster.systole(node, "ticket", "grant", "paris", "--yes")).code, 0);
+  await cluster.runs(node, "app");
+
+  assert.equal((await cluster.systole(node, "stop", "--keep-services")).code, 0);
+  await cluster.ended(node);
+  await cluster.startAll();
+
+  const { element } = await cluster.client(node).call("cib-query", {});
+  assert.equal(ticketsOf(element)[0]?.granted, true);
+  await cluster.runs(node, "app");
 });

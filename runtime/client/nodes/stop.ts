@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
-import { TICKETS_FEATURE_LEVEL, ticketsOf } from "../../model/edits/ticket.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { PreviewOptions, WaitOptions } from "../change/types.ts";
@@ -15,6 +14,7 @@ import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
+import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss, stoppingNodes } from "./quorum-loss.ts";
 
 /** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
@@ -87,21 +87,10 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
-  if (cib !== undefined && report !== undefined) ticketWarnings(cib, report).forEach(warn);
+  if (cib !== undefined && report !== undefined) (await keepTickets(session, cib, report)).forEach(warn);
   if (cib !== undefined && mayRebalance(cib))
     warn(
       `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,
-    );
-}
-
-/** A node of an earlier release keeps tickets only in memory. */
-function ticketWarnings(cib: Element, { node, standing }: StatusReport): string[] {
-  if (node.featureLevel >= TICKETS_FEATURE_LEVEL || (standing?.view.members.length ?? 1) > 1) return [];
-  return ticketsOf(cib)
-    .filter(({ granted }) => granted)
-    .map(
-      ({ name }) =>
-        `${node.name} runs an older release, and no other node has the ticket ${name}, so it will be lost. Unless the cluster is in maintenance, what needs it stops when ${node.name} returns, until it is granted again.`,
     );
 }
 

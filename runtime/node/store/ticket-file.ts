@@ -5,11 +5,14 @@ import { join } from "node:path";
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { keptTickets } from "../../model/records/kept-tickets.ts";
 import { afterReboot, ticketRecordSchema } from "../../model/records/ticket-record.ts";
 import { tryParseJson } from "../../model/values/text.ts";
-import { nowMs } from "../../os/clock.ts";
+import { containerBootId } from "../../os/boot-id.ts";
+import { epochMs, nowMs } from "../../os/clock.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
-import { bootId, processFacts } from "../../os/processes/proc.ts";
 import type { TicketSnapshot } from "../../services/tickets/snapshot.ts";
 import { realFiles, type StoreFiles } from "./files.ts";
 
@@ -35,12 +38,6 @@ export interface TicketFileOptions {
   readonly files?: StoreFiles;
 }
 
-/** The first process tells the restart of a container from that of a node in it. */
-function thisBoot(): string {
-  const [boot, first] = [bootId(), processFacts(1)];
-  return boot === undefined ? "" : `${boot}.${first?.startTicks ?? 0}`;
-}
-
 /** How far the time since the boot is ahead of the monotonic clock. */
 function suspendedMs(): number {
   return uptime() * 1000 - nowMs();
@@ -53,7 +50,7 @@ export class TicketFile {
   #writes: Promise<string | undefined> = Promise.resolve(undefined);
 
   constructor(options: TicketFileOptions) {
-    this.#options = { boot: thisBoot(), files: realFiles, ...options };
+    this.#options = { boot: containerBootId(), files: realFiles, ...options };
     this.#path = join(options.stateDirectory, FILE);
   }
 
@@ -77,6 +74,15 @@ export class TicketFile {
     if (saved.cluster !== cluster) return undefined;
     if (boot === "" || saved.boot !== boot) return { records: saved.records.map(afterReboot), atMs: 0 };
     return { records: saved.records, atMs: saved.uptimeMs - suspendedMs() };
+  }
+
+  /** Saves and returns the tickets that this node has kept under an earlier release, if any. For a node that has saved none itself. */
+  inherit(cib: Element, self: NodeId): TicketSnapshot | undefined {
+    const snapshot = { records: keptTickets(cib, `${self}`, this.#options.boot, epochMs()), atMs: nowMs() };
+    if (snapshot.records.length === 0) return undefined;
+
+    this.save(snapshot);
+    return snapshot;
   }
 
   /** Writes in the background. A newer snapshot replaces one that still waits. */

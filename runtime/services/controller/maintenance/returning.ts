@@ -8,6 +8,7 @@ import { childNamed, type Element, sameElement } from "../../../kernel/cib/eleme
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
+import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
@@ -21,7 +22,7 @@ import { isProbe } from "../transition/operations.ts";
 /** Names the incarnation whose attributes were restored, in <node_state>. */
 const RESTORED = "systole-restored";
 
-const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
+const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
 
 /** Each incarnation is unfenced ("#"), and its probes make their own reports. */
 function survives(name: string): boolean {
@@ -79,7 +80,8 @@ export function restoreAttributes(context: ControllerContext): void {
     const incarnation = `${context.incarnationOf(node.id)}`;
     if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === incarnation) continue;
     const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
-    const missing = isValid ? kept.attributes.filter(([name]) => transientAttribute(cib, id, name) === undefined) : [];
+    const valid = isValid ? kept.attributes.filter(([name]) => survives(name)) : [];
+    const missing = valid.filter(([name]) => transientAttribute(cib, id, name) === undefined);
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
     const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
     // A report is dropped at a view change, after which this may be another incarnation.
