@@ -49,7 +49,7 @@ export function cleanUp(
   const skipped = parts.flatMap((part) => part.skipped);
   const done = request.release ? "Requested the release of" : "Cleared the failures of";
   const text = [`${done} ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
-  writer.write(edits, () => respond({ outcome: "done", text }));
+  writer.write(edits, () => respond({ outcome: "done", text, ...(skipped.length > 0 && { skipped }) }));
   if (edits.length > 0) context.replan("failures and history were cleaned up");
 }
 

@@ -7,19 +7,22 @@ import { test } from "node:test";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
+import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
+import type { RequestOutcome } from "../../../runtime/services/messages.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { Shutdown } from "../../../runtime/services/shutdown.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];
 
-function started(fencing: boolean, more = "", on = "n2", alerts = ""): Cluster {
+function started(fencing: boolean, more = "", on = "n2", alerts = "", featureLevel = 2): Cluster {
   const pairs = `<nvpair id="o-f" name="stonith-enabled" value="${fencing}"/>${more}`;
   const options = `<crm_config><cluster_property_set id="options">${pairs}</cluster_property_set></crm_config><nodes/>`;
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"><operations><op id="web-m" name="monitor" interval="10s" timeout="5s"/></operations></primitive>`;
   const power = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
   const there = `<constraints><rsc_location id="l" rsc="web" node="${on}" score="50"/></constraints>`;
   const cluster = new Cluster(3, `${options}<resources>${power}${web}</resources>${there}${alerts}`);
+  cluster.featureLevel = featureLevel;
   cluster.start(...ALL);
   cluster.view(ALL);
   cluster.run(3000);
@@ -127,6 +130,25 @@ test("a node that is away is fenced before its service starts elsewhere, also af
   assert.match(actionsSince(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
 });
 
+function skippedIn(answer: RequestOutcome | ChangeOutcome | undefined): readonly string[] | undefined {
+  assert.equal(answer?.outcome, "done");
+  return "skipped" in answer ? answer.skipped : undefined;
+}
+
+test("a member of an earlier release is told only in the text what a cleanup has skipped", () => {
+  for (const featureLevel of [5, 6]) {
+    const cluster = started(true, "", "n2", "", featureLevel);
+    property(cluster, "maintenance-mode", "true");
+    stop(cluster, 2);
+    cluster.view([1, 3], "left");
+    cluster.run(2000);
+
+    cluster.input(3, { type: "request", request: { id: "c", request: "cleanup", who: "test" } });
+    cluster.run(1000);
+    assert.equal(skippedIn(cluster.answers.get("c"))?.length, featureLevel === 6 ? 1 : undefined);
+  }
+});
+
 test("a cleanup does not forget the services that an absent node has left running", () => {
   for (const fencing of [true, false]) {
     const cluster = started(fencing);
@@ -136,7 +158,7 @@ test("a cleanup does not forget the services that an absent node has left runnin
     cluster.run(2000);
     cluster.input(1, { type: "request", request: { id: "c", request: "cleanup", who: "test" } });
     cluster.run(1000);
-    assert.match(JSON.stringify(cluster.answers.get("c")), /Not probed again: web on n2/);
+    assert.equal(skippedIn(cluster.answers.get("c"))?.length, 1);
     property(cluster, "maintenance-mode", "false");
     cluster.run(30_000);
     assert.deepEqual(cluster.doubles, []);
