@@ -13,7 +13,9 @@ const WAIT_SHARE = 0.25;
 /** With less time left, the call waits for its plugin until the deadline. */
 const MIN_TIMEOUT_MS = 200;
 
-type Plugins = Pick<PluginPool, "load">;
+interface Plugins {
+  load(...args: Parameters<PluginPool["load"]>): Promise<unknown>;
+}
 
 /** A rejection of `work` is left to whoever awaits it next. */
 function isPendingAfter(work: Promise<unknown>, waitMs: number): Promise<boolean> {

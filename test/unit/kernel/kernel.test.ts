@@ -134,7 +134,7 @@ test("a request id is applied once; a change without effect adds no entry; a sta
 });
 
 test("a validation problem refuses the change with its code", () => {
-  const problem = { code: "duplicate-id", text: "Two elements have the id x." };
+  const problem = { code: "duplicate-id", text: "Two elements have the id x." } as const;
   const cluster = founded(3, { config: { validateConfiguration: () => [problem] } });
   cluster.ask(2, { id: "a", edits: [property("x")] });
   cluster.run(10);

@@ -65,6 +65,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       return { outcome: "done" };
     },
     cutsOff: () => Promise.resolve(undefined),
+    expireOutput: () => Promise.resolve(),
     devicesInUse: () => undefined,
     abort: (kind, id, why) => told.push(`abort ${kind} ${id} ${why}`),
     list: () => Promise.resolve([]),

@@ -126,7 +126,7 @@ test("only the requesting incarnation can abort a call", () => {
 test("an error has only the members that the requester's release knows", () => {
   const plain = { outcome: "error", reason: "no" } as const;
   const whole = { ...plain, isPermanent: true, isBusy: true } as const;
-  const understood = new Map([
+  const understood = new Map<number, object>([
     [4, plain],
     [5, { ...plain, isPermanent: true }],
     [6, whole],

@@ -19,7 +19,7 @@ const unexpected = (): never => assert.fail();
 /** Planners of a host whose plugin is loaded after `startupMs`, and then does what it is asked at once. */
 function slowHost(t: TestContext, startupMs: number) {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
-  const loaded = new Promise<never>((resolve) => setTimeout(resolve, startupMs));
+  const loaded = new Promise<void>((resolve) => setTimeout(resolve, startupMs));
   const performed: { verb: string; timeoutMs: number }[] = [];
   const plan = <Outcome>({ verb, timeoutMs }: AgentCall | DeviceCall, outcome: Outcome): CallPlan<Outcome> => ({
     subject: "web",

@@ -106,7 +106,7 @@ test("an edit that no longer applies does not take the rest of its batch with it
     const edited = applyEdits(tree, request.edits);
     if (edited.ok) tree = edited.cib;
     if (edited.ok) writer.committed(tree);
-    const refused = { outcome: "refused", code: "no-such-element", reason: "node 2 has no state" } as const;
+    const refused = { outcome: "refused", code: "bad-edit", reason: "node 2 has no state" } as const;
     const written = writer.onResponse(request.id, edited.ok ? DONE : refused);
     if ("warning" in written && written.warning !== undefined) warnings.push(written.warning);
   }
