@@ -4,8 +4,11 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
+import { leaseEnd, recordsIn } from "../records/ticket-record.ts";
+import { formatInstant } from "../values/iso8601.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
 
@@ -37,12 +40,16 @@ export interface Ticket {
   readonly granted: boolean;
   readonly standby: boolean;
   readonly grantedEpochSeconds?: number;
+  /** The grant ends then, unless booth renews it. */
+  readonly leaseEndEpochSeconds?: number;
   readonly resources: readonly string[];
 }
 
 /** All tickets, sorted by name. */
 export function ticketsOf(cib: Element): readonly Ticket[] {
-  const states = childrenNamed(childNamed(childNamed(cib, "status"), "tickets"), "ticket_state");
+  const status = childNamed(cib, "status");
+  const states = childrenNamed(childNamed(status, "tickets"), "ticket_state");
+  const leased = recordsIn(status).filter(({ leaseMs = 0 }) => leaseMs > 0);
   const constraints = childrenNamed(configSection(cib, "constraints"), "rsc_ticket");
   const names = new Set([
     ...states.map(({ attributes }) => attributes["id"] ?? ""),
@@ -60,6 +67,7 @@ export function ticketsOf(cib: Element): readonly Ticket[] {
       granted: isTrue(granted),
       standby: isTrue(standby),
       ...(last === undefined ? {} : { grantedEpochSeconds: Number(last) }),
+      ...given({ leaseEndEpochSeconds: leaseEnd(leased.find(({ id }) => id === name)?.state) }),
       resources: own.flatMap(resourcesIn),
     };
   });
@@ -97,7 +105,8 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
   const [done, already] = DONE[request];
   // Without quorum, another partition may have granted or renewed the ticket. The withdrawal is recorded for the merge.
   const mustRecord = (request === "revoke" || request === "standby") && !isTrue(cib.attributes["have-quorum"]);
-  if (isUnchanged && !mustRecord) return plan([], `The ticket "${name}" ${already}.`);
+  const notes = request === "grant" ? leaseNotes(ticket) : [];
+  if (isUnchanged && !mustRecord) return plan([], `The ticket "${name}" ${already}.`, notes);
 
   const attributes = {
     grant: {
@@ -111,5 +120,13 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
     activate: { standby: "false" },
   }[request];
   const summary = `The ticket "${name}" ${isUnchanged ? already : done}.`;
-  return plan([{ edit: "set", path: ticketPath(name), attributes }], summary);
+  return plan([{ edit: "set", path: ticketPath(name), attributes }], summary, notes);
+}
+
+/** A grant leaves a running lease in place, because booth gives the ticket to another site when that ends. */
+function leaseNotes({ name, leaseEndEpochSeconds }: Ticket): string[] {
+  if (leaseEndEpochSeconds === undefined) return [];
+
+  const remedy = `To keep it without booth, stop booth at all sites and run: crm_ticket --ticket ${name} --delete-attr expires`;
+  return [`Its lease ends at ${formatInstant(leaseEndEpochSeconds)}, unless booth renews it. ${remedy}`];
 }

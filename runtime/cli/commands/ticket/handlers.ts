@@ -13,10 +13,11 @@ export async function listTickets(io: CliIo, options: SessionOptions): Promise<v
   const tickets = await withClient(io, options, library.listTickets);
   if (options.json) return io.out(`${JSON.stringify(tickets)}\n`);
   if (tickets.length === 0) return io.out("There are no tickets.\n");
-  const rows = tickets.map(({ name, granted, standby, grantedEpochSeconds, resources }) => {
+  const rows = tickets.map(({ name, granted, standby, grantedEpochSeconds, leaseEndEpochSeconds, resources }) => {
     const state = granted ? (standby ? "granted, standby" : "granted") : "not granted";
     const since = grantedEpochSeconds === undefined ? "" : `last granted ${formatInstant(grantedEpochSeconds)}`;
-    return [span(name), span(state), span(resources.join(", ")), span(since, "dim")];
+    const lease = leaseEndEpochSeconds === undefined ? "" : ` until ${formatInstant(leaseEndEpochSeconds)}`;
+    return [span(name), span(state + lease), span(resources.join(", ")), span(since, "dim")];
   });
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
 }

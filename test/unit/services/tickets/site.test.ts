@@ -208,6 +208,21 @@ test("a lease ends on time, whatever the clocks show, and however often the node
   assert.ok(site.whenEvent({ code: "ticket-expired" }));
 });
 
+test("an operator's grant names a running lease, which lasts until its `expires` is removed", () => {
+  const site = new Site();
+  const leaseEnd = () => ticketsOf(site.node(1).machine.cib)[0]?.leaseEndEpochSeconds;
+  const end = Math.floor((EPOCH_MS + site.nowMs + LEASE_MS) / 1000);
+  site.lease(2);
+
+  const grant = ticketEdits(site.node(1).machine.cib, "paris", "grant", 0);
+  assert.deepEqual("edits" in grant && [grant.edits, grant.notes.length, leaseEnd()], [[], 1, end]);
+
+  site.edit(1, [{ edit: "set", path: ticketPath("paris"), attributes: { expires: null } }]);
+  site.run(2 * LEASE_MS);
+  assert.equal(leaseEnd(), undefined);
+  site.assertGranted(true);
+});
+
 test("a lease runs on while the nodes are frozen", () => {
   const site = new Site();
   site.lease(1);
