@@ -33,7 +33,9 @@ export class LeftWhileActive implements Checker {
     const found = this.#found.get(seen.node);
     const active = seen.node.active().filter((resource) => {
       const isHandled = this.#handled.has(`${seen.node.name} ${seen.incarnation} ${resource}`);
-      return known.has(resource) && (isHandled || found?.has(resource) === true);
+      // All copies of a deleted clone stay while one of them is in maintenance.
+      const isHeld = [...this.#unmanaged].some((other) => other.state(resource) !== "stopped");
+      return known.has(resource) && !isHeld && (isHandled || found?.has(resource) === true);
     });
     return active.length === 0 ? undefined : `${seen.node.name} left while it ran ${active.join(", ")}`;
   }

@@ -2,7 +2,7 @@
 //
 // The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may forbid related activations (a second
 // promoted instance) or make a stop needless, so both wait. With utilization placement they wait for every probe, because unprobed resources occupy capacity
-// that seems free. The probe of a deleted service holds back whatever may have replaced it.
+// that seems free. The probe of a deleted service holds back every activation, because any resource may have replaced it.
 
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { DELETED_PROBE } from "../../calls.ts";
@@ -32,8 +32,6 @@ export class Probes {
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
   readonly #ofDeleted: number[] = [];
-  /** The resources that have the agent of a deleted service, or are unprobed themselves. */
-  readonly #successors = new Set<string | undefined>();
 
   constructor(run: TransitionRun, related: Related, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
@@ -47,16 +45,12 @@ export class Probes {
       if (isByUtilization) this.#ofCapacity.add(action.id);
       if (metaOf(action, DELETED_PROBE) !== undefined) this.#ofDeleted.push(action.id);
     }
-
-    const agents = new Set(this.#ofDeleted.map((id) => run.action(id)?.primitive?.type));
-    for (const { action } of agents.size === 0 ? [] : run.graph.synapses)
-      if (isProbe(action) || agents.has(action.primitive?.type)) this.#successors.add(action.primitive?.id);
   }
 
   /** True if a probe of this or a related resource is pending. */
   arePendingFor(resource: string): boolean {
     if (this.#isCapacityUnknown()) return true;
-    if (this.#successors.has(resource) && this.#ofDeleted.some((id) => this.#run.isOpen(id))) return true;
+    if (this.#ofDeleted.some((id) => this.#run.isOpen(id))) return true;
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 

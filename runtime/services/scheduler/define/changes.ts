@@ -49,6 +49,14 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   return hosts.some((host) => compareAs(name, host) === "none") ? "none" : change;
 }
 
+/** The digests that a probe and a start would have. */
+export function startDigests(definitions: Definitions, primitive: Primitive, node: NodeValues): string[] {
+  const common = parametersOf(definitions, primitive, node);
+  const start = findOperation(primitive.operations, "start", 0);
+  const all = start === undefined ? [common] : [common, withOperationParameters(definitions, common, start, node)];
+  return all.map((parameters) => callDigest(definitions, { primitive, parameters, timeoutMs: undefined }, undefined));
+}
+
 function compare(definitions: Definitions, call: Call, { attributes }: Element): Change {
   const { "op-digest": whole, "op-restart-digest": restart, "op-secure-digest": secure } = attributes;
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;

@@ -42,7 +42,7 @@ const WHY: Readonly<Record<string, string>> = {
   bundle: " (order of the bundle)",
   container: " (what it runs in)",
   capacity: " (makes room)",
-  replacement: " (it may replace that orphan)",
+  replacement: " (it may replace that service)",
   "start-order": " (reverse order of their starts)",
   guest: " (its node)",
 };

@@ -1,9 +1,9 @@
 // Which resources may be the successor of an orphan. A renamed resource is an orphan and a new resource, and nothing in the CIB links the two.
 
 import { flatMap } from "../../../kernel/objects.ts";
-import { changeOf } from "../define/changes.ts";
+import { startDigests } from "../define/changes.ts";
 import { copiesOf } from "./queries.ts";
-import type { Instance, Observation } from "./state.ts";
+import type { Fact, Instance, Node, Observation } from "./state.ts";
 
 export function agentOf({ primitive: { agent } }: Instance): string {
   return `${agent.class}:${agent.provider ?? ""}:${agent.type}`;
@@ -14,14 +14,22 @@ export function mayReplace(instance: Instance): boolean {
   return !instance.primitive.isFenceDevice && copiesOf(instance).every(({ active }) => active.length === 0);
 }
 
-/** It has the agent of the orphan, and the parameters with which that was started. */
-export function isRenamed({ definitions }: Observation, orphan: Instance, instance: Instance): boolean {
-  if (agentOf(instance) !== agentOf(orphan)) return false;
+/** Identifies a service by the agent and parameters with which it was started. */
+export function startedAs({ history }: Fact): string[] {
+  const { class: agentClass, provider = "", type } = history?.attributes ?? {};
+  const entries = history?.children.filter(({ attributes }) => attributes["interval"] === "0") ?? [];
+  return entries.map(({ attributes }) => `${agentClass}:${provider}:${type} ${attributes["op-digest"]}`);
+}
 
-  return orphan.active.some(({ node, history }) => {
-    const entries = history?.children.filter(({ attributes }) => attributes["interval"] === "0") ?? [];
-    return entries.some((entry) => changeOf(definitions, instance.primitive, node, entry) !== "restart");
-  });
+/** The same for the service that an instance would start on the node. */
+export function configuredAs({ definitions }: Observation, instance: Instance, node: Node): string[] {
+  return startDigests(definitions, instance.primitive, node).map((digest) => `${agentOf(instance)} ${digest}`);
+}
+
+/** It is configured as that copy of another resource was started. */
+export function isRenamed(cluster: Observation, copy: Fact, instance: Instance): boolean {
+  const started = startedAs(copy);
+  return configuredAs(cluster, instance, copy.node).some((service) => started.includes(service));
 }
 
 /** It has never run. While a node is away, mere probes do not prove that: the resource may be failing over from there. */

@@ -1,26 +1,54 @@
 // The order between an orphan and the resources that may replace it, or may have depended on it.
 
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
-import { groupBy, NONE } from "../../../kernel/objects.ts";
+import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
-import { agentOf, mayReplace } from "../observe/successors.ts";
+import { agentOf, configuredAs, mayReplace, startedAs } from "../observe/successors.ts";
 import type { RoleStep } from "../steps/step.ts";
 import type { Context } from "./context.ts";
+import type { Task } from "./plan.ts";
 
 export function orderOrphans(context: Context): void {
-  const stops = context.agenda.roleSteps.filter(
-    ({ operation, instance }) => operation === "stop" && instance.service.orphan && !instance.primitive.isFenceDevice,
+  const { agenda } = context;
+  const stops = agenda.roleSteps.filter(
+    ({ operation, instance }) => operation === "stop" && !instance.primitive.isFenceDevice,
   );
-  if (stops.length === 0) return;
+  const ofOrphans = stops.filter(({ instance }) => instance.service.orphan);
+  if (isBugInjected(agenda.cluster.definitions.options, "orphan-not-awaited")) return;
 
-  orderReplacements(context, stops);
-  orderByStarts(context, new Set(stops.map(({ node }) => node)));
+  orderTakeovers(context, stops);
+  if (ofOrphans.length === 0) return;
+
+  orderReplacements(context, ofOrphans);
+  orderByStarts(context, new Set(ofOrphans.map(({ node }) => node)));
+}
+
+/** A resource may have been given the agent and parameters that another one had, as when two swap their ids. */
+function orderTakeovers({ agenda, draft }: Context, stops: readonly RoleStep[]): void {
+  const released = new Map<string, RoleStep[]>();
+  for (const stop of stops) {
+    const fact = factOn(stop.instance, stop.node);
+    const isReleased = stop.instance.service.orphan || fact?.changed !== undefined || fact?.agentChanged === true;
+    if (fact !== undefined && isReleased)
+      for (const service of new Set(startedAs(fact))) append(released, service, stop);
+  }
+  if (released.size === 0) return;
+
+  // Many resources without parameters may be alike.
+  const barriers = new Map<string, readonly Task[]>();
+  for (const step of agenda.roleSteps) {
+    if (step.operation !== "start" && step.operation !== "promote") continue;
+
+    for (const service of new Set(configuredAs(agenda.cluster, step.instance, step.node))) {
+      const stopped = barriers.get(service) ?? draft.join("service_released", released.get(service) ?? NONE);
+      barriers.set(service, stopped);
+      draft.link(stopped, [step], "replacement");
+    }
+  }
 }
 
 function orderReplacements({ agenda, draft }: Context, stops: readonly RoleStep[]): void {
-  if (isBugInjected(agenda.cluster.definitions.options, "orphan-not-awaited")) return;
-
   // A rename may come with another agent and other parameters, or be undone. So no start is known to be unrelated.
   const stopped = draft.join("orphans_stopped", stops);
   for (const instance of agenda.changing())

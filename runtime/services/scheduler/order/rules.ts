@@ -69,7 +69,7 @@ export const PREFERENCES = [
   "target-reachable",
   /** Stops free a node's capacity before starts and migrations use it. */
   "capacity",
-  /** An orphan stops before a resource that may be its successor is probed there, or starts anywhere. */
+  /** A deleted or changed service stops before a resource that may be its successor is probed there, or starts anywhere. */
   "replacement",
   /** An orphan has lost its constraints. It stops after what was started after it on its node, and before the rest. */
   "start-order",

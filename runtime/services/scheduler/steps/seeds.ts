@@ -171,18 +171,20 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
       service.orphan && active.length > 0 && (frozen !== undefined || active.some(isOutOfReach)),
   );
 
-  // Maintenance may last, and must not hold up services that merely have the same agent.
-  const isSuccessor = (orphan: Instance, instance: Instance) =>
-    isRenamed(cluster, orphan, instance) ||
-    (orphan.frozen === "failed" && agentOf(instance) === agentOf(orphan) && isNew(cluster, instance));
+  return flatMap(stuck, (orphan) => {
+    const premise: Premise = { kind: "stuck-orphan", instance: orphan };
+    const namesakes = cluster.instances.filter((other) => !other.removed && agentOf(other) === agentOf(orphan));
 
-  return flatMap(stuck, (orphan) =>
-    cluster.instances
-      .filter((instance) => mayReplace(instance) && isSuccessor(orphan, instance))
-      .map(
-        (instance): Finding => ({ instance, claim: "no start", premise: { kind: "stuck-orphan", instance: orphan } }),
-      ),
-  );
+    return flatMap(namesakes, (instance): Finding[] => {
+      // Maintenance may last, and must not hold up services that merely have the same agent.
+      const copies = orphan.active.filter((copy) => isRenamed(cluster, copy, instance));
+      const isSuccessor = copies.length > 0 || (orphan.frozen === "failed" && isNew(cluster, instance));
+      if (isSuccessor && mayReplace(instance)) return [{ instance, claim: "no start", premise }];
+
+      // Probes may have found its other copies under the new id.
+      return copies.some(({ role }) => role === "Promoted") ? [{ instance, claim: "no promote", premise }] : [];
+    });
+  });
 }
 
 /** With fencing, a node that is joining holds back whatever might already run on it. */

@@ -163,6 +163,16 @@ test("a renamed service does not start while the old one is left running, and an
   assert.deepEqual(rig.done, ["start other n2"]);
 });
 
+test("a service that gets the parameters of another one starts when that has stopped", () => {
+  const rig = new Rig(primitive("a", SCRIPT, "1") + primitive("b", SCRIPT, "2"), "n3");
+  rig.agentMs.set("stop a", 3000);
+  rig.configure(primitive("a", SCRIPT, "2") + primitive("b", SCRIPT, "1"), "n3");
+
+  const timeOf = (what: string) => rig.changes.find((change) => change.what === what)?.atMs ?? assert.fail(what);
+  assert.ok(timeOf("start b n3") - timeOf("stop a n3") >= 3000);
+  assert.deepEqual(rig.services.toSorted(), ["script:1 n3", "script:2 n3"]);
+});
+
 for (const renamed of ["fs", "fs, db and ip"]) {
   test(`a group stops in reverse order after a rename of ${renamed}`, () => {
     const order = ["ip", "db", "fs"];
