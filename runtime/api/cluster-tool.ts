@@ -1,19 +1,15 @@
 // Handler of `cluster-tool`: runs a quick call of one of Pacemaker's tools within the node.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
 import { BugError } from "../kernel/assert.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
-import type { EditResult } from "../model/edits/plan.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
-import { nowMs } from "../os/clock.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
-import { orThrow, refused, SystoleError } from "../os/errors.ts";
+import { refused, SystoleError } from "../os/errors.ts";
 import { environmentFor } from "../os/programs/environment.ts";
 import { withClusterProperties } from "../pacemaker-tools/cib/presentation.ts";
 import type { CibStore, LocalNode, ToolContext } from "../pacemaker-tools/context.ts";
@@ -23,6 +19,7 @@ import { releaseFile } from "../plugin-host/release.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import { validateAttributeName } from "../services/attributes/validate.ts";
 import type { Caller } from "./access.ts";
+import type { AgentChanges } from "./agent-changes.ts";
 import type { ApiHandlers } from "./server.ts";
 import { takeTurn } from "./turns.ts";
 import type { ViewFormation } from "./view-formation.ts";
@@ -31,9 +28,6 @@ import type { ViewFormation } from "./view-formation.ts";
 const SMALL_CIB_ELEMENTS = 4_000;
 /** No client waits longer for a response. */
 const PROCESS_TIMEOUT_MS = 60_000;
-/** The change that has won may wait for a lost member, and so for the next view. */
-const CONFLICT_TIMEOUT_MS = 30_000;
-const MAX_BACKOFF_MS = 100;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 /** Each is a whole Node.js, so a burst of calls waits instead of exhausting the memory. */
@@ -43,6 +37,7 @@ interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list
   readonly host: NodeHost;
   readonly config: NodeConfig;
   readonly formation: ViewFormation;
+  readonly agentChanges: AgentChanges;
 }
 
 interface Author {
@@ -53,6 +48,7 @@ interface Author {
 
 const fromHex = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
+const turnOf = (isAgent: boolean): Promise<void> => takeTurn(isAgent ? "agents" : "operators");
 
 /** @throws SystoleError `needs-process` */
 export async function runClusterTool(
@@ -61,12 +57,12 @@ export async function runClusterTool(
   deps: ToolDeps,
 ): Promise<ApiResult<"cluster-tool">> {
   const { name, quick = false } = params;
-  const tool = await loadTool(name);
-  await takeTurn();
   const args = params.words.map(fromHex);
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
   // Earlier releases offered this method to agents only.
   const isAgent = resource !== undefined || !quick;
+  const tool = await loadTool(name);
+  await turnOf(isAgent);
   const call = tool(name, args);
   if (!runsInNode(call.placement, isAgent, deps.host.cib)) {
     if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
@@ -81,7 +77,7 @@ export async function runClusterTool(
     printError: (text) => (err += text),
     localNode: async () => {
       await deps.formation.settled();
-      await takeTurn();
+      await turnOf(isAgent);
       return localNode(deps, { caller, agent });
     },
     listPlugins: async () => await deps["plugin-list"]({}, caller),
@@ -108,35 +104,16 @@ function hasAtMost(root: Element, limit: number): boolean {
 }
 
 /** An agent's change skips the vetoes, which would wait for that agent, and is accepted while the node stops. */
-function nodeStore({ host, config }: ToolDeps, agent: string | undefined): CibStore {
+function nodeStore({ host, config, agentChanges }: ToolDeps, agent: string | undefined): CibStore {
   return {
     isLive: true,
     read: async () => withClusterProperties(host.cib, config.cluster),
     change: async (edit) => {
       if (agent === undefined) throw new BugError("An operator's change must be placed in a process");
-      await commitForAgent(host, agent, edit);
+      await agentChanges.commit(agent, edit);
       return host.cib;
     },
   };
-}
-
-/** Computes the change again while other writers change the same elements, so that none overwrites another. */
-async function commitForAgent(host: NodeHost, agent: string, edit: (cib: Element) => EditResult): Promise<void> {
-  const deadlineMs = nowMs() + CONFLICT_TIMEOUT_MS;
-  for (let attempt = 1; ; attempt += 1) {
-    const { cib } = host;
-    const { edits, summary } = orThrow(edit(cib));
-    if (edits.length === 0) return;
-
-    const change = { id: randomUUID(), edits, base: versionOf(cib), who: recordedWho(agent), why: summary };
-    const outcome = await host.change({ ...change, tolerates: "all" });
-    if (outcome.outcome === "done") return;
-    const isStale = outcome.outcome === "refused" && outcome.code === "stale";
-    if (!isStale || nowMs() >= deadlineMs) throw refused("refused", outcome.reason);
-
-    // Random, so that the losers of a race do not collide again.
-    await sleep(Math.random() * Math.min(2 ** attempt, MAX_BACKOFF_MS));
-  }
 }
 
 function localNode({ host, config, status, request }: ToolDeps, { caller, agent }: Author): LocalNode {
@@ -148,7 +125,7 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
     quorate,
     report: async () => {
       const report = await status({}, caller);
-      await takeTurn();
+      await turnOf(agent !== undefined);
       return report;
     },
     pendingAttribute: (name) => host.pendingAttribute(name),

@@ -38,6 +38,7 @@ import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from ".
 import { PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
 import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
+import { AgentChanges } from "./agent-changes.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
 import { withBoothAsAgent } from "./booth-access.ts";
@@ -72,6 +73,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
   };
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
+  const agentChanges = new AgentChanges(host);
   const read = readHandlers(deps);
   const operator = operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping);
   const pluginList = { "plugin-list": async () => ({ plugins: await plugins.list() }) };
@@ -96,6 +98,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       runClusterTool(withBoothAsAgent(query, caller), caller, {
         ...deps,
         ...pluginList,
+        agentChanges,
         status: read.status,
         request: operator.request,
       }),

@@ -39,7 +39,7 @@ import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder, type SlotLimits } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
-import { takeTurn } from "./turns.ts";
+import { noteConnection, takeTurn } from "./turns.ts";
 
 /** These concern the connection, so the server handles them itself. */
 type OwnMethod = "subscribe" | "look-only";
@@ -105,6 +105,7 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
   const { path, warn = () => {} } = options;
   let { access = {} } = options;
   const server = createServer({ allowHalfOpen: true }, (socket) => {
+    noteConnection();
     const peer = identifyPeer(socket, access);
     if (peer === undefined) return turnAway(socket, "not-allowed", NO_ROLE);
     const { slots } = pools[peer.pool];

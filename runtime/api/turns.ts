@@ -9,12 +9,25 @@ const waiting = new Map<Pool, (() => void)[]>();
 /** Undefined until the first step of a turn. */
 let sliceEndsMs: number | undefined;
 let isReleasing = false;
+let hasAccepted = false;
+let skippedSlices = 0;
+
+/** So many connections are accepted in about the time of a slice. */
+const MAX_SKIPPED_SLICES = 32;
+
+/**
+ * Call for each new connection. Node.js accepts one in each turn, so the next slice is skipped. Otherwise a client would wait in the kernel's queue, which all
+ * pools share, until those before it have been served.
+ */
+export function noteConnection(): void {
+  hasAccepted = true;
+}
 
 /**
  * Await it before a costly step. The callers of a pool proceed in order, and the pools alternate: at once while the time slice of this turn lasts, and
  * otherwise in a later turn.
  */
-export function takeTurn(pool: Pool = "agents"): Promise<void> {
+export function takeTurn(pool: Pool): Promise<void> {
   return new Promise((resolve) => {
     const queue = waiting.get(pool) ?? [];
     queue.push(resolve);
@@ -43,10 +56,14 @@ async function release(): Promise<void> {
 function hasTimeLeft(): boolean {
   if (sliceEndsMs !== undefined) return performance.now() < sliceEndsMs;
 
-  sliceEndsMs = performance.now() + SLICE_MS;
+  const isSkipped = hasAccepted && skippedSlices < MAX_SKIPPED_SLICES;
+  hasAccepted = false;
+  skippedSlices = isSkipped ? skippedSlices + 1 : 0;
+
+  sliceEndsMs = isSkipped ? 0 : performance.now() + SLICE_MS;
   setImmediate(() => {
     sliceEndsMs = undefined;
     void release();
   });
-  return true;
+  return !isSkipped;
 }

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { ClientSlots, MAX_WAIT_MS, type SlotHolder } from "../../../runtime/api/client-slots.ts";
-import { takeTurn } from "../../../runtime/api/turns.ts";
+import { noteConnection, takeTurn } from "../../../runtime/api/turns.ts";
 import { SLICE_MS } from "../../../runtime/os/concurrency.ts";
 import { LineReader } from "../../../runtime/protocol/control/lines.ts";
 
@@ -115,6 +116,22 @@ test("a step waits for one step of another pool, not for its whole burst", async
   await Promise.all(pools.map((pool) => takeTurn(pool).then(() => order.push(pool))));
 
   assert.equal(order.at(-1), "agents", order.join());
+});
+
+test("waiting connections are accepted before steps, but cannot starve them", async () => {
+  await nextTurn();
+  let [accepted, isServed] = [0, false];
+  noteConnection();
+  void takeTurn("agents").then(() => {
+    isServed = true;
+  });
+
+  for (; !isServed && accepted < 1_000; accepted += 1) {
+    noteConnection();
+    await nextTurn();
+  }
+
+  assert.ok(accepted > 10 && accepted < 1_000, `${accepted}`);
 });
 
 test("lines are reassembled from any chunks, up to the size limit", () => {
