@@ -52,6 +52,8 @@ export const MESSAGE_LIMITS = {
   idCharacters: CIB_LIMITS.nameCharacters,
   /** Free text, such as a reason. The sender truncates it. */
   textCharacters: 16_384,
+  /** The pending operations that a member reports in one message, as JSON. The sender splits a longer list. */
+  operationListCharacters: 1024 * 1024,
   editsOfRequest: 10_000,
   changesOfPatchset: 1_000_000,
   /** Each change repeats its path, so a patchset can be larger than the document. */

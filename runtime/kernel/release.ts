@@ -8,7 +8,7 @@
  * 4: JSON messages, brief states (`kernel/cib/formation.ts`), and batched appends (`kernel/cib/batcher.ts`).
  * 5: the node list and key changes are in the replicated log, and a fence records its cause.
  * 6: attribute requests go to the attribute's node (`services/attributes/`), a change may tolerate later ones (`kernel/cib/precondition.ts`), operations
- *    carry names and parameters of any size (`services/older-members.ts`), start records are reported (`services/start-records/`), and
- *    the coordinator merges tickets (`services/tickets/`).
+ *    carry names and parameters of any size (`services/older-members.ts`), start records are reported (`services/start-records/`), a long list
+ *    of pending operations is split (`services/controller/transition/operation-lists.ts`), and the coordinator merges tickets (`services/tickets/`).
  */
 export const FEATURE_LEVEL = 6;

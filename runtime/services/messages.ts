@@ -73,6 +73,8 @@ export type ServiceMessage =
       readonly viewNumber: number;
       /** Those without a result. For a recurring one, only the first result counts. */
       readonly operations: readonly Operation[];
+      /** The list goes on in the next message. Only sent to members of level 6. */
+      readonly isContinued?: true;
     }
   /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
   | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }

@@ -17,6 +17,7 @@ import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
+import { type OperationList, OperationLists } from "./controller/transition/operation-lists.ts";
 import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
@@ -53,6 +54,7 @@ class ClusterNode implements NodeMachine {
   #nowMs = 0;
   #epochOffsetMs: number | undefined;
   #previousView: View | undefined;
+  readonly #operationLists = new OperationLists();
   readonly #remoteCalls: RemoteCalls;
   readonly #requests: NodeRequests;
   readonly #records: SharedRecords;
@@ -333,6 +335,12 @@ class ClusterNode implements NodeMachine {
     else this.#serviceMessage(from, incarnation, message);
   }
 
+  #operationsReported(from: NodeId, part: OperationList): void {
+    const list = this.#operationLists.add(from, part);
+    if (list === undefined) return;
+    this.#router.post({ part: "attributes", input: { type: "report", from, report: { ...list, node: from } } });
+  }
+
   #serviceMessage(from: NodeId, incarnation: Incarnation, message: ServiceMessage): void {
     const fromCoordinator =
       from === this.standing?.coordinator || isBugInjected(this.#config, "stale-coordinator-goes-on");
@@ -349,7 +357,7 @@ class ClusterNode implements NodeMachine {
           this.#router.post({ part: "attributes", input: { type: "report", from, report: message } });
         break;
       case "operations-under-way":
-        this.#router.post({ part: "attributes", input: { type: "report", from, report: { ...message, node: from } } });
+        this.#operationsReported(from, message);
         break;
       case "device-call":
         if (fromCoordinator) this.#remoteCalls.begin(from, incarnation, message.call);

@@ -16,9 +16,11 @@ import type { PluginOutcome } from "./calls.ts";
 import { COMPONENTS, type ComponentInput, type Requester, type RouterDeps } from "./component-inputs.ts";
 import { Components } from "./components.ts";
 import type { ControllerEffect } from "./controller/controller.ts";
+import { splitOperationList } from "./controller/transition/operation-lists.ts";
 import type { ExecutorEffect } from "./executor/executor.ts";
 import type { FencerEffect } from "./fencer/fencer.ts";
 import { HeldChanges } from "./held-changes.ts";
+import type { Operation } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
 import type { RosterEffect } from "./roster/roster.ts";
@@ -262,12 +264,17 @@ export class Router extends Components {
         if (quorumState?.established === true) this.#deps.send(quorumState.coordinator, effect);
         break;
       case "operations-under-way":
-        if (quorumState?.established === true)
-          this.#deps.send(quorumState.coordinator, { ...effect, viewNumber: quorumState.view.id.number });
+        if (quorumState?.established === true) this.#reportOperations(effect.operations, quorumState);
         break;
       default:
         this.#deps.emit(effect);
     }
+  }
+
+  #reportOperations(operations: readonly Operation[], { view, coordinator }: QuorumState): void {
+    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
+    const list = { type: "operations-under-way", viewNumber: view.id.number, operations } as const;
+    for (const message of splitOperationList(list, level)) this.#deps.send(coordinator, message);
   }
 
   #fromFencer(effect: FencerEffect): void {

@@ -170,6 +170,47 @@ test("a change that one message cannot carry is refused", () => {
   assert.equal(outcomeOf("root", [onRoot("a"), onRoot("b")]), "bad-edit");
 });
 
+test("pending operations that are too large for one message reach a new coordinator, which repeats none", () => {
+  const value = "v".repeat(CIB_LIMITS.attributeCharacters);
+  const template = `<template id="base" class="ocf" provider="acme" type="dummy">
+    <instance_attributes id="t"><nvpair id="t1" name="text" value="${value}"/></instance_attributes></template>`;
+  const ids = Array.from({ length: 10 }, (_, at) => `r${at}`);
+  const resources = ids.map((id) => `<primitive id="${id}" template="base"/>`).join("");
+  const device = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
+  const location = `<rsc_location id="home" rsc-pattern="^r" node="n3" score="INFINITY"/>`;
+  const sections = `<crm_config/><nodes/><resources>${template}${device}${resources}</resources><constraints>${location}</constraints>`;
+
+  for (const featureLevel of [FEATURE_LEVEL, OLDER]) {
+    const cluster = new Cluster(3, sections);
+    cluster.featureLevel = featureLevel;
+    for (const id of ids) cluster.agentMs.set(`start ${id}`, 3 * SETTLE_MS);
+    let [starts, parts] = [0, 0];
+    cluster.beforeEffect = (from, effect) => {
+      const message = effect.type === "send" && (from === 3 || effect.to === 3) ? effect.message : undefined;
+      if (message?.type === "operation" && message.operation.action === "start") starts += 1;
+      if (message?.type !== "operations-under-way" || message.operations.length === 0) return false;
+
+      const bytes = codec.encode(message, featureLevel);
+      assert.ok("value" in codec.decode(bytes));
+      assert.ok(featureLevel === OLDER || bytes.length < 2 * MESSAGE_LIMITS.operationListCharacters);
+      parts += 1;
+      return false;
+    };
+    cluster.start(1, 2, 3);
+    cluster.view([1, 2, 3]);
+    cluster.run(SETTLE_MS);
+    const before = starts;
+
+    cluster.kill(1);
+    cluster.view([2, 3]);
+    cluster.run(SETTLE_MS);
+
+    assert.ok(before >= ids.length);
+    assert.equal(starts, before);
+    assert.equal(parts > 1, featureLevel === FEATURE_LEVEL);
+  }
+});
+
 const OVERSIZED = { ...PLAIN, id: "r".repeat(300), own: 2_000 };
 
 test("a stored resource above the limits does not block changes, but may not grow", () => {

@@ -236,6 +236,7 @@ export const serviceMessageSchemas = [
       type: Type.Literal("operations-under-way"),
       viewNumber: count,
       operations: Type.Array(operationSchema, { maxItems: MAX_UNDER_WAY }),
+      isContinued: Type.Optional(Type.Literal(true)),
     },
     closed,
   ),

@@ -1,0 +1,46 @@
+// Splits and joins a member's list of pending operations. Each carries all parameters of its resource, which a template may give to thousands, so the list
+// can be far larger than the CIB.
+
+import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { Operation, ServiceMessage } from "../../messages.ts";
+
+export type OperationList = Extract<ServiceMessage, { type: "operations-under-way" }>;
+
+/** Earlier coordinators take each message for the whole list. */
+const SPLIT_FEATURE_LEVEL = 6;
+
+/** The messages that carry the list to a coordinator of this level. */
+export function splitOperationList(list: OperationList, featureLevel: number): OperationList[] {
+  if (featureLevel < SPLIT_FEATURE_LEVEL) return [list];
+
+  const messages: OperationList[] = [];
+  let operations: Operation[] = [];
+  let characters = 0;
+  for (const operation of list.operations) {
+    const { length } = JSON.stringify(operation);
+    if (operations.length > 0 && characters + length > MESSAGE_LIMITS.operationListCharacters) {
+      messages.push({ ...list, operations, isContinued: true });
+      [operations, characters] = [[], 0];
+    }
+    operations.push(operation);
+    characters += length;
+  }
+  return [...messages, { ...list, operations }];
+}
+
+export class OperationLists {
+  readonly #begun = new Map<NodeId, OperationList>();
+
+  /** Returns the whole list with its last message. The end of a view may cut a list short. */
+  add(from: NodeId, { isContinued, ...part }: OperationList): OperationList | undefined {
+    const begun = this.#begun.get(from);
+    this.#begun.delete(from);
+    const before = begun?.viewNumber === part.viewNumber ? begun.operations : [];
+    const list = { ...part, operations: [...before, ...part.operations] };
+    if (isContinued === undefined) return list;
+
+    this.#begun.set(from, list);
+    return undefined;
+  }
+}
