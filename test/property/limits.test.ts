@@ -11,6 +11,7 @@ import { CIB_LIMITS, DOCUMENT_LIMITS, LEVEL_5_LIMITS, MESSAGE_LIMITS } from "../
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createMessageCodec } from "../../runtime/protocol/codec-message.ts";
+import { OperationLists } from "../../runtime/services/controller/transition/operation-lists.ts";
 import { canReceive, refusalForOlderCoordinator } from "../../runtime/services/older-members.ts";
 import { createValidator } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
@@ -170,7 +171,7 @@ test("a change that one message cannot carry is refused", () => {
   assert.equal(outcomeOf("root", [onRoot("a"), onRoot("b")]), "bad-edit");
 });
 
-test("pending operations that are too large for one message reach a new coordinator, which repeats none", () => {
+test("pending operations that are too large for one message reach the coordinator of a new view, which repeats none", () => {
   const value = "v".repeat(CIB_LIMITS.attributeCharacters);
   const template = `<template id="base" class="ocf" provider="acme" type="dummy">
     <instance_attributes id="t"><nvpair id="t1" name="text" value="${value}"/></instance_attributes></template>`;
@@ -184,7 +185,8 @@ test("pending operations that are too large for one message reach a new coordina
     const cluster = new Cluster(3, sections);
     cluster.featureLevel = featureLevel;
     for (const id of ids) cluster.agentMs.set(`start ${id}`, 3 * SETTLE_MS);
-    let [starts, parts] = [0, 0];
+    const lists = new OperationLists();
+    let [starts, parts, joined] = [0, 0, 0];
     cluster.beforeEffect = (from, effect) => {
       const message = effect.type === "send" && (from === 3 || effect.to === 3) ? effect.message : undefined;
       if (message?.type === "operation" && message.operation.action === "start") starts += 1;
@@ -194,6 +196,7 @@ test("pending operations that are too large for one message reach a new coordina
       assert.ok("value" in codec.decode(bytes));
       assert.ok(featureLevel === OLDER || bytes.length < 2 * MESSAGE_LIMITS.operationListCharacters);
       parts += 1;
+      joined = lists.add(from, message)?.operations.filter(({ resource }) => ids.includes(resource.id)).length ?? 0;
       return false;
     };
     cluster.start(1, 2, 3);
@@ -201,12 +204,12 @@ test("pending operations that are too large for one message reach a new coordina
     cluster.run(SETTLE_MS);
     const before = starts;
 
-    cluster.kill(1);
-    cluster.view([2, 3]);
+    cluster.kill(2);
+    cluster.view([1, 3]);
     cluster.run(SETTLE_MS);
 
     assert.ok(before >= ids.length);
-    assert.equal(starts, before);
+    assert.deepEqual([starts, joined], [before, ids.length]);
     assert.equal(parts > 1, featureLevel === FEATURE_LEVEL);
   }
 });
