@@ -6,7 +6,7 @@ import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import type { AgentCall } from "../../../runtime/services/calls.ts";
 import { Cluster } from "./cluster.ts";
 
-const SLOW_MS = 1000;
+const SLOW_MS = 3000;
 const SETTLE_MS = 10_000;
 const CONSTRAINTS = [{ name: "configuration" }, { name: "constraints" }];
 
@@ -125,4 +125,18 @@ test("a cleanup does not interrupt a migration", () => {
   cluster.run(SETTLE_MS);
 
   assert.deepEqual(calls, THERE);
+});
+
+test("a target that is to leave with its services first takes the machine", () => {
+  const { cluster, calls } = migrating("migrateTo");
+  const attribute = { node: "n3", name: "maintenance", value: "true", dampeningMs: 0, who: "test" };
+  cluster.input(3, { type: "request", request: { id: "keep", request: "attribute", ...attribute } });
+  cluster.run(SLOW_MS / 10);
+  cluster.input(3, { type: "shutdown" });
+  cluster.run(SETTLE_MS);
+
+  assert.deepEqual(
+    [calls.slice(0, 2), calls.includes("start n2"), cluster.where("vm")],
+    [THERE.slice(0, 2), false, ["n3"]],
+  );
 });

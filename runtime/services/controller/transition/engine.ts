@@ -327,8 +327,9 @@ export class TransitionEngine {
     return true;
   }
 
-  /** Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed. */
+  /** Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed, or receives one. */
   #mayLeave(run: TransitionRun, node: ConfiguredNode): boolean {
+    if (this.pendingOperations.migratesTo(node.name)) return false;
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
   }
 

@@ -154,6 +154,12 @@ export class PendingOperations {
     return migrations.length >= migrationLimit;
   }
 
+  migratesTo(name: string): boolean {
+    return this.all.some(
+      ({ operation: { action, meta } }) => action === "migrate_to" && meta["migrate_target"] === name,
+    );
+  }
+
   othersOn(transition: number, node: NodeId): boolean {
     return this.all.some((pending) => pending.transition !== transition && pending.node === node);
   }
