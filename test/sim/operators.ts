@@ -171,8 +171,10 @@ export class Operators {
 
   #undo(): void {
     const { dials, nodes } = this.#world;
+    let isComplete = false;
     const edits = (): CibEdit[] => {
       const cib = newestCib(nodes);
+      isComplete = cib !== undefined;
       return [
         ...this.#world.members.map(({ id }) => property(standbyPath(id), "standby", "off")),
         ...primitiveNames(dials).flatMap((service) => roleEdit(cib, service, "Started") ?? []),
@@ -181,7 +183,7 @@ export class Operators {
     };
     const undone = (): void => {
       // The edits were made from what one node knew.
-      if (endOfOperations(newestCib(nodes) ?? element("cib")).length > 0)
+      if (!isComplete || endOfOperations(newestCib(nodes) ?? element("cib")).length > 0)
         this.#world.queue.after(RETRY_MS, () => this.#undo());
       else {
         this.#cleanup();

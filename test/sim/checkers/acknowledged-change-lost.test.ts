@@ -3,17 +3,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
-import type { NodeFacts } from "../observations.ts";
 import { AcknowledgedChangeLost } from "./acknowledged-change-lost.ts";
 
-const node: NodeFacts = { id: 1, name: "n1", power: "on", life: undefined, state: () => "stopped", active: () => [] };
 const base = { adminEpoch: 0, epoch: 30, numUpdates: 0 };
 
 function findingAfterDoneIn(epoch: number): string | undefined {
   const checker = new AcknowledgedChangeLost();
   const edits = [{ edit: "delete", path: [{ name: "configuration" }, { name: "alerts" }] }] as const;
-  const answer = (outcome: ChangeOutcome) => checker.see({ seen: "change-answered", node, requestId: "c", outcome });
-  checker.see({ seen: "change-asked", node, request: { id: "c", edits, base, who: "test", why: "" } });
+  const answer = (outcome: ChangeOutcome) => checker.see({ seen: "change-answered", requestId: "c", outcome });
+  checker.see({ seen: "change-asked", register: undefined, request: { id: "c", edits, base, who: "test", why: "" } });
   answer({ outcome: "done", version: { ...base, epoch } });
   return answer({ outcome: "refused", code: "stale", reason: "" });
 }
