@@ -106,6 +106,7 @@ export class Components {
       ...given({ voters: config.voters }),
       schedule,
       plansInBackground: config.plansInBackground,
+      storedLog: () => this.kernel.stored,
       md5Hex,
       digest,
       runId,

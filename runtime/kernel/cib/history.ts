@@ -103,7 +103,7 @@ function folded(changes: readonly PastChange[], document: Element, kept: number)
 }
 
 /** Undefined before a change without a patch. */
-function reverted(after: Element | undefined, { patch }: PastChange): Element | undefined {
+export function reverted(after: Element | undefined, { patch }: PastChange): Element | undefined {
   const patched = after && patch && applyPatchset(after, patch.back);
   return patched?.ok ? patched.cib : undefined;
 }

@@ -22,6 +22,10 @@ export interface Entry {
   readonly element: Element;
 }
 
+/** Attributes of an orphan's <lrm_resource>: the settings of its stop when it was deleted. */
+export const ORPHAN_TIMEOUT = "systole-stop-timeout";
+export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
+
 export const STATUS = {
   pending: -1,
   done: 0,

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeRequest } from "../../kernel/messages.ts";
+import type { ChangeRequest, LogSnapshot } from "../../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
@@ -41,6 +41,7 @@ export interface ControllerConfig extends BugInjection {
   readonly voters?: WantedVoters;
   readonly schedule: Scheduler;
   readonly plansInBackground?: ((cib: Element) => boolean) | undefined;
+  readonly storedLog?: () => LogSnapshot;
   readonly md5Hex: (text: string) => string;
   readonly digest: OperationDigest;
   readonly runId: string;

@@ -13,6 +13,7 @@ import type { ControllerContext } from "../effects.ts";
 import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
+import { recordOrphanStops } from "../maintenance/orphan-stops.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
@@ -214,6 +215,8 @@ export class Planning {
   #plan(reason: string, context: ControllerContext): void {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
+
+    recordOrphanStops(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const probed = withKeptServicesProbed(context);
     const cib =

@@ -17,7 +17,7 @@ import { withdrawalEdits } from "../../start-records/reported.ts";
 import { historyOf } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 
-function historyPath(nodeId: string) {
+export function historyPath(nodeId: string) {
   return [...nodeStatePath(nodeId), { name: "lrm", id: nodeId }, { name: "lrm_resources" }];
 }
 

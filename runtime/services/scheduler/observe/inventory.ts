@@ -4,6 +4,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
+import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../../model/history/entries.ts";
 import { partsOf, primitivesWithin } from "../define/define.ts";
 import type { Definition, Definitions, Primitive } from "../define/definitions.ts";
 import { sketchedPrimitive } from "../define/primitive.ts";
@@ -54,7 +55,10 @@ export function takeInventory(
 /** The definition of a resource that has a history, but is not configured. */
 export function orphanOf(definitions: Definitions, history: Element): Primitive {
   const { id = "", class: agentClass = "", provider, type = "", container } = history.attributes;
-  return sketchedPrimitive(definitions, { id, agent: { class: agentClass, provider, type } }, { hostedBy: container });
+  const { [ORPHAN_TIMEOUT]: timeout, [ORPHAN_ON_FAIL]: onFail } = history.attributes;
+  const operations = timeout === undefined ? [] : [{ name: "stop", interval: "0", timeout, "on-fail": onFail }];
+  const sketch = { id, agent: { class: agentClass, provider, type }, operations };
+  return sketchedPrimitive(definitions, sketch, { hostedBy: container });
 }
 
 export function addOrphan(inventory: Inventory, primitive: Primitive): Home {

@@ -173,6 +173,31 @@ test("a service that gets the parameters of another one starts when that has sto
   assert.deepEqual(rig.services.toSorted(), ["script:1 n3", "script:2 n3"]);
 });
 
+/** A service whose stop has these attributes. */
+function withStop(id: string, attributes: string): string {
+  const operations = `<operations><op id="${id}-stop" name="stop" interval="0" ${attributes}/></operations>`;
+  return primitive(id).replace("</primitive>", `${operations}</primitive>`);
+}
+
+test("a deleted service keeps the timeout of its stop, also through a cleanup", () => {
+  const rig = new Rig(withStop("old", `timeout="120s"`), "n3");
+  rig.agentMs.set("stop old", 100_000);
+  rig.configure(primitive("new", PLUGIN), "n2", { "maintenance-mode": "true" });
+  rig.cleanUp();
+  rig.run(SETTLE_MS);
+  rig.configure(primitive("new", PLUGIN), "n2");
+  rig.run(100_000);
+  assert.deepEqual([rig.done, rig.services, rig.actions], [["stop old n3", "start new n2"], ["plugin:1 n2"], []]);
+});
+
+test("a deleted service keeps the on-fail of its stop", () => {
+  const rig = new Rig(withStop("old", `on-fail="block"`), "n3");
+  rig.machine("n3").override = ({ verb }) =>
+    verb === "stop" ? { outcome: { outcome: "exit", code: 1, reason: "" } } : undefined;
+  rig.configure("", "n3");
+  assert.deepEqual([rig.done, rig.actions], [["stop old n3"], []]);
+});
+
 for (const renamed of ["fs", "fs, db and ip"]) {
   test(`a group stops in reverse order after a rename of ${renamed}`, () => {
     const order = ["ip", "db", "fs"];
