@@ -91,7 +91,7 @@ function isLost({ attributes }: Element): boolean {
 
 /** A mandatory order stops another resource first, and the status says that a lost node may run that resource. */
 function waitsForLostNode(cib: Element, service: string): boolean {
-  const resource = primitivesOf(cib).get(service)?.attributes["id"];
+  const resource = primitivesOf(cib).get(service)?.attributes["id"] ?? service;
   const orders = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_order");
   const lost = childrenNamed(childNamed(cib, "status"), "node_state").filter(isLost);
   return orders.some(({ attributes: { first, then: other, kind = "Mandatory" } }) => {

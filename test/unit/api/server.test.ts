@@ -249,8 +249,8 @@ test("a subscriber that does not read loses events, learns how many, and uses bo
   const slow = connect({ path });
   t.after(() => slow.destroy());
   slow.write(`${JSON.stringify({ id: 1, method: "subscribe", params: { recent: 0 } })}\n`);
-  await once(slow, "data");
-  await new Promise((resolve) => setImmediate(resolve));
+  let answered = "";
+  while (!answered.includes('"id":1')) answered += String(await once(slow, "data"));
   slow.pause();
   const long = "x".repeat(10_000);
   for (let i = 0; i < 1_000; i += 1) events.add(event(long));
