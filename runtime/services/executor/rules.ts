@@ -65,6 +65,7 @@ export function activeAfter(before: boolean, operation: Operation, exit: ExitSta
     if (exit.rc === OCF_NOT_RUNNING) return false;
     return before || [OCF_OK, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(withoutDegradation(exit.rc));
   }
-  // Only a successful stop proves that nothing runs; a failed start may have left something.
-  return operation.action !== "stop" || exit.rc !== OCF_OK || exit.status !== "done";
+  // Only a successful stop or departure proves that nothing runs; a failed start may have left something.
+  const isEnding = operation.action === "stop" || operation.action === "migrate_to";
+  return !isEnding || exit.rc !== OCF_OK || exit.status !== "done";
 }

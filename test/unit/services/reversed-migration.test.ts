@@ -127,16 +127,28 @@ test("a cleanup does not interrupt a migration", () => {
   assert.deepEqual(calls, THERE);
 });
 
+/** `systole stop --keep-services` */
+function keepServices(cluster: Cluster, id: number): void {
+  const attribute = { node: `n${id}`, name: "maintenance", value: "true", dampeningMs: 0, who: "test" };
+  cluster.input(id, { type: "request", request: { id: "keep", request: "attribute", ...attribute } });
+  cluster.run(SLOW_MS / 10);
+  cluster.input(id, { type: "shutdown" });
+  cluster.run(SETTLE_MS);
+}
+
 test("a target that is to leave with its services first takes the machine", () => {
   const { cluster, calls } = migrating("migrateTo");
-  const attribute = { node: "n3", name: "maintenance", value: "true", dampeningMs: 0, who: "test" };
-  cluster.input(3, { type: "request", request: { id: "keep", request: "attribute", ...attribute } });
-  cluster.run(SLOW_MS / 10);
-  cluster.input(3, { type: "shutdown" });
-  cluster.run(SETTLE_MS);
+  keepServices(cluster, 3);
 
   assert.deepEqual(
     [calls.slice(0, 2), calls.includes("start n2"), cluster.where("vm")],
     [THERE.slice(0, 2), false, ["n3"]],
   );
+});
+
+test("a source that is to leave with its services does so once the machine has gone", () => {
+  const { cluster } = migrating("migrateTo");
+  keepServices(cluster, 2);
+
+  assert.deepEqual([cluster.node(2).exit?.code, cluster.where("vm")], [0, ["n3"]]);
 });

@@ -35,6 +35,9 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
   const { resource, activeOn } = instance;
   const actions = instance.actions.filter(({ operation, state }) => REPORTED.has(operation) && state !== "blocked");
   if (!does(instance, "stop", "demote", "migrate_to")) return [];
+  // The stop that cleans up after a live migration disturbs nothing.
+  if (actions.every(({ operation, node }) => operation === "stop" && !activeOn.includes(node ?? ""))) return [];
+
   // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
   const [from = instance.node] = activeOn;

@@ -100,3 +100,9 @@ test("a clone that was deleted is stopped, and its instances are no resource tha
     [],
   );
 });
+
+test("the stop on the source of a completed migration disturbs nothing", () => {
+  const move = 'migrate_source="n1" migrate_target="n2"';
+  const [left, arrived] = [ran("web", "migrate_to", 0, move), ran("web", "migrate_from", 0, move)];
+  assert.deepEqual(summaries(state(1, HERE, left) + state(2, HERE, arrived)), []);
+});
