@@ -3,12 +3,12 @@
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
-import { networkInterfaces } from "node:os";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
 import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
+import { isOwnAddress } from "./own-address.ts";
 
 export interface ResolvedAddress {
   readonly address: string;
@@ -18,12 +18,12 @@ export interface ResolvedAddress {
 /** What the system knows about names and addresses. */
 export interface Resolver {
   lookup(name: string): Promise<readonly string[]>;
-  ownAddresses(): readonly string[];
+  isOwnAddress(address: string): Promise<boolean>;
 }
 
 const SYSTEM_RESOLVER: Resolver = {
   lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
-  ownAddresses: () => Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+  isOwnAddress,
 };
 
 /** The resolver would end a name at a zero byte, and so look up another name than the granted one. */
@@ -53,14 +53,14 @@ function subnets(...networks: readonly string[]): (address: string) => boolean {
 }
 
 /** Whether the grant of a name covers one of its addresses. */
-function isCovered(name: string, address: string, grants: Grants, resolver: Resolver): boolean {
+async function isCovered(name: string, address: string, grants: Grants, resolver: Resolver): Promise<boolean> {
   const [plain = ""] = normalizeHost(address).split("%");
   const isLocalhost = name === "localhost" || (name.endsWith(".localhost") && grants.isParameterHost(name));
   if (isLocalhost || isLoopback(plain)) return isLocalhost && isLoopback(plain);
   if (isOnLink(plain)) return false;
 
   // An operator often names a service by the name of its virtual IP, or of the node.
-  return grants.isParameterHost(name) || !resolver.ownAddresses().some((own) => normalizeHost(own) === plain);
+  return grants.isParameterHost(name) || !(await resolver.isOwnAddress(plain));
 }
 
 async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
@@ -90,7 +90,8 @@ export async function resolveGranted(
 
   const found = await addressesOf(bare, resolver);
   const request = (address: string): GrantRequest => ({ kind: "net", address, port, protocol });
-  const covered = found.filter((address) => isCovered(normalizeHost(bare), address, grants, resolver));
+  const coverage = await Promise.all(found.map((address) => isCovered(normalizeHost(bare), address, grants, resolver)));
+  const covered = found.filter((_, index) => coverage[index]);
   const granted = found.filter((address) => !covered.includes(address) && grants.allows(request(address)));
   const usable = found.filter((address) => covered.includes(address) || granted.includes(address));
 

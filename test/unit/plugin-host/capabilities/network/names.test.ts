@@ -12,7 +12,10 @@ const ENDPOINT = `${NAME}:80/tcp`;
 /** The usable ones of the addresses that the host resolves to. `target` is a host name or a URL. */
 async function usable(net: readonly string[], target: string, addresses: readonly string[]): Promise<string[]> {
   const grants = createGrants("agents/x", "r1", { net }, { host: NAME, url: `http://${NAME}/a`, path: "a" }, () => {});
-  const resolver = { lookup: async () => addresses, ownAddresses: () => [OWN, "2001:db8::1"] };
+  const resolver = {
+    lookup: async () => addresses,
+    isOwnAddress: async (address: string) => [OWN, "2001:db8::1"].includes(address),
+  };
   const url = target.includes("://") ? new URL(target) : undefined;
 
   const found = await resolveGranted(
