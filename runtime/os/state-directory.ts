@@ -1,7 +1,7 @@
 // Creates and locks a node's state directory, and issues incarnation numbers. Refuses the directory of another cluster manager.
 
-import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { writeFileAtomic } from "./atomic-file.ts";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "./errors.ts";
@@ -33,7 +33,7 @@ export interface StateDirectory {
  */
 export function lockStateDirectory(path: string, nowEpochMs: number): StateDirectory {
   try {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
+    makeDirectories(path);
     refuseOtherStack(path);
     const lock = takeLock(path);
     try {
@@ -44,6 +44,18 @@ export function lockStateDirectory(path: string, nowEpochMs: number): StateDirec
     }
   } catch (error) {
     throw error instanceof SystoleError ? error : unusable(path, error);
+  }
+}
+
+/** The `recursive` option of Node.js loops forever on a file system that answers ENOENT for a new name, such as /proc. */
+function makeDirectories(path: string): void {
+  if (existsSync(path)) return;
+
+  makeDirectories(dirname(path));
+  try {
+    mkdirSync(path, { mode: 0o700 });
+  } catch (error) {
+    if (systemCode(error) !== "EEXIST") throw error;
   }
 }
 

@@ -91,6 +91,7 @@ test("a path that cannot be a directory is refused with a remedy", () => {
   const file = join(base, "file");
   writeFileSync(file, "");
   assert.throws(() => lockStateDirectory(join(file, "x"), 1), refused("directory-unwritable", /stateDirectory/));
+  assert.throws(() => lockStateDirectory("/proc/none/state", 1), refused("directory-unwritable", /stateDirectory/));
 });
 
 test("a directory without write permission is refused with a remedy", () => {
