@@ -54,6 +54,8 @@ interface Progress {
   readonly targetOnline: boolean;
   readonly targetKnown: boolean;
   readonly targetSettled: boolean;
+  /** A later probe has found it running there. */
+  readonly targetRuns: boolean;
 }
 
 interface Finding {
@@ -78,6 +80,8 @@ const RULES: readonly (readonly [applies: (progress: Progress) => boolean, findi
   // Both halves have succeeded.
   [(at) => at.arrived === "succeeded" && at.sourceSettled, {}],
   [(at) => at.arrived === "succeeded", { source: "stopped", unfinished: "source-not-stopped" }],
+  // The target has lost the history of its migrate_from, by a restart or a cleanup.
+  [(at) => at.targetRuns && !at.sourceSettled, { source: "stopped", unfinished: "source-not-stopped" }],
   // migrate_from has not run.
   [
     (at) => at.arrived === "pending" && isTargetOpen(at) && at.sourceSettled,
@@ -104,6 +108,7 @@ function observeDeparture(
     targetOnline: target.node.presence === "online",
     targetKnown: target.entries.some(({ status }) => status !== STATUS.pending),
     targetSettled: isSettledAfter(target.entries, arrival ?? departure),
+    targetRuns: arrival === undefined && isFoundAfter(target.entries, departure),
   };
   const finding = RULES.find(([applies]) => applies(progress))?.[1] ?? {};
   const failed = { failure: failureOf(arrival ?? departure), recovery: "restart" } as const;
@@ -137,6 +142,11 @@ function isSettledAfter(entries: readonly Entry[], event: Entry): boolean {
   const isLater = (entry: Entry, index: number): boolean =>
     position >= 0 ? index > position && entry.callId !== event.callId : compareWithoutCallIds(entry, event) > 0;
   return entries.some((entry, index) => isLater(entry, index) && isDecisive(entry));
+}
+
+function isFoundAfter(entries: readonly Entry[], event: Entry): boolean {
+  const last = entries.findLast(isDecisive);
+  return last !== undefined && isProbe(last) && last.result === 0 && compareWithoutCallIds(last, event) > 0;
 }
 
 function isDecisive(entry: Entry): boolean {

@@ -94,6 +94,12 @@ test("a migration whose source is not stopped yet is active on the target only",
   assert.equal(migrations[0]?.kind, "source-not-stopped");
 });
 
+test("a migration has arrived if a later probe finds the resource on the target", () => {
+  const left = `ran web migrate_to n1 0 ${MOVE} ${inTransition(2)}`;
+  const { nodes, migrations } = web("", left, `ran web monitor n2 0 ${inTransition(5, 7)} last-rc-change=${THEN + 10}`);
+  assert.deepEqual([nodes, migrations[0]?.kind], [["n2"], "source-not-stopped"]);
+});
+
 test("the members of a cloned group share a row on each node, and copies beyond clone-max are surplus", () => {
   const primitive = (id: string) => `<primitive id="${id}" class="ocf" provider="pacemaker" type="Dummy"/>`;
   const limit = '<meta_attributes id="m"><nvpair id="max" name="clone-max" value="1"/></meta_attributes>';
