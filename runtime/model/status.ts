@@ -272,8 +272,7 @@ function nodeStatuses(
       running.set(history.node, (running.get(history.node) ?? 0) + 1);
       if (remote.size > 0) active.add(history.base);
     }
-    if (history.stopFailed && configured.primitives.get(history.base)?.fencesOnFailedStop !== false)
-      stopFailed.set(history.node, history.id);
+    if (history.stopFailed && configured.fencesOnFailedStop(history)) stopFailed.set(history.node, history.id);
   }
   const all = nodes.map((node): NodeStatus => {
     const connection = remote.get(node.name);

@@ -51,11 +51,15 @@ const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
-/** A failed stop causes fencing, unless on-fail is ignore or block. */
+/** Whether a failed stop with this on-fail causes fencing. */
+function isFencingPolicy(onFail: string | undefined): boolean {
+  return onFail !== "block" && onFail !== "ignore";
+}
+
 function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
   const stop = childrenNamed(childNamed(config, "operations"), "op").find((op) => op.attributes["name"] === "stop");
   const onFail = stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
-  return onFail !== "block" && onFail !== "ignore";
+  return isFencingPolicy(onFail);
 }
 
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
@@ -122,6 +126,10 @@ export class Configured {
       if (guest !== undefined) this.connections.set(guest, { resource: id, guest: true });
       else if (agent === REMOTE_AGENT) this.connections.set(id, { resource: id, guest: false });
     }
+  }
+
+  fencesOnFailedStop({ base, orphanOnFail }: ResourceOnNode): boolean {
+    return this.primitives.get(base)?.fencesOnFailedStop ?? isFencingPolicy(orphanOnFail);
   }
 
   /** Reads one <lrm_resource>. Undefined if the resource is simply stopped there, as most are. */

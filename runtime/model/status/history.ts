@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
-import { type Entry, entriesOf, isProbe, STATUS } from "../history/entries.ts";
+import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
 import { RESULT } from "../history/verdict.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
@@ -22,6 +22,8 @@ export interface ResourceOnNode {
   readonly hasFailures: boolean;
   /** Recovery then needs fencing or an operator. */
   readonly stopFailed: boolean;
+  /** The on-fail of its stop, if it is deleted. */
+  readonly orphanOnFail: string | undefined;
 }
 
 const PENDING: Readonly<Record<string, string>> = {
@@ -76,7 +78,9 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const distinct = new Map(current.map((entry) => [`${entry.operation} ${entry.callId}`, entry]));
   const failedOperations = [...distinct.values()].map((entry) => failedOperation(entry, id, node));
   const agent = agentOf({ config: resource });
-  return { id, base, agent, node, activity, failedOperations, hasFailures: state.failures.length > 0, stopFailed };
+  const hasFailures = state.failures.length > 0;
+  const orphanOnFail = resource.attributes[ORPHAN_ON_FAIL];
+  return { id, base, agent, node, activity, failedOperations, hasFailures, stopFailed, orphanOnFail };
 }
 
 function running(context: HistoryContext): Activity["role"] {

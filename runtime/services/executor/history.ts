@@ -5,6 +5,7 @@ import { type Element, element, withAttributes } from "../../kernel/cib/element.
 import { given } from "../../kernel/objects.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
 import { isReload } from "../../model/failed-reload.ts";
+import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../model/history/entries.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
@@ -122,6 +123,8 @@ export function recordResult(
     class: resource.class,
     provider: resource.provider,
     type: resource.type,
+    [ORPHAN_TIMEOUT]: previous?.attributes[ORPHAN_TIMEOUT],
+    [ORPHAN_ON_FAIL]: previous?.attributes[ORPHAN_ON_FAIL],
   };
   let entries = [...(previous?.children ?? [])];
   if (endsRecurring(result.operation)) entries = entries.filter((entry) => !isRecurring(entry));

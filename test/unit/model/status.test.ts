@@ -247,6 +247,13 @@ test("a failed stop counts as blocked as soon as fencing is disabled", () => {
   assert.equal(web(after.cib)?.activities[0]?.blocked, true);
 });
 
+test("the failed stop of an orphan makes its node unclean, unless its on-fail was block", () => {
+  const failed = history("gone", operation("stop", 1));
+  const stateWith = (histories: string) => states(cib(node(1, ONLINE, histories)))[0];
+  assert.equal(stateWith(failed), "unclean");
+  assert.equal(stateWith(failed.replace(" class=", ' systole-stop-on-fail="block" class=')), "online");
+});
+
 test("after each change, the status equals one computed without caches", () => {
   const meta = (name: string, value: string) =>
     `<meta_attributes id="m-${name}"><nvpair id="m-${name}-1" name="${name}" value="${value}"/></meta_attributes>`;

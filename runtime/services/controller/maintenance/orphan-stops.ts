@@ -18,7 +18,7 @@ import { isConfigured } from "./kept-services.ts";
 
 type StopSettings = Readonly<Record<string, string | null>>;
 
-/** Call before each plan, because a result replaces the attributes of its history. */
+/** Call before each plan, because a cleanup or a restart of its node replaces the history. */
 export function recordOrphanStops(context: ControllerContext): void {
   const { working } = context.writer;
   const states = childrenNamed(childNamed(working, "status"), "node_state");
