@@ -19,7 +19,7 @@ import { isConfigured } from "../maintenance/kept-services.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
 import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
-import { knowsOperation, lastCallId } from "../status/history.ts";
+import { historyOf, knowsOperation, lastCallId } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
 import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
@@ -363,7 +363,11 @@ export class TransitionEngine {
       context.writer.report([], onCommit);
       return;
     }
-    if (result.status === "cancelled") {
+
+    // A cleanup has crossed the first result of a monitor, and ended it. Recording that result would leave the service unmonitored.
+    const isCleanedUp =
+      operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
+    if (result.status === "cancelled" || isCleanedUp) {
       const { working } = context.writer;
       context.writer.write(
         forgetPendingEdits(working, `${node}`, operation.resource.id, operation.transitionKey),

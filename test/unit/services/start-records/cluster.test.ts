@@ -127,6 +127,24 @@ test("a renamed service does not start while the old one has failed to stop, unt
   assert.deepEqual([rig.services, rig.machine("n3").records.resources()], [["script:1 n2", "script:1 n3"], []]);
 });
 
+test("a monitor whose first result crosses a cleanup is started again", () => {
+  const rig = new Rig(primitive("db", PLUGIN), "n3");
+  rig.beforeEffect = (node, effect) => {
+    const message = effect.type === "send" ? effect.message : undefined;
+    if (node === 1 && message?.type === "operation" && message.operation.intervalMs > 0) {
+      rig.beforeEffect = undefined;
+      rig.after(0, () => rig.cleanUp());
+    }
+    return false;
+  };
+  const monitor = `<operations><op id="m" name="monitor" interval="60s"/></operations></primitive>`;
+  rig.configure(primitive("db", PLUGIN).replace("</primitive>", monitor), "n3");
+
+  rig.machine("n3").services.clear();
+  rig.run(70_000);
+  assert.deepEqual(rig.services, ["plugin:1 n3"]);
+});
+
 test("a release is refused while a member cannot carry it out", () => {
   const rig = new Rig(primitive("db"), "n3");
   rig.cleanUp({ resource: "db", release: true });
