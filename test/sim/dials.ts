@@ -149,11 +149,6 @@ export interface Dials extends ProcessOptions {
   readonly changeIntervalMs: number;
   readonly operationIntervalMs: number;
   readonly operationWeights: Readonly<Record<OperationKind, number>>;
-  /**
-   * What operators change in a resource: its id, its definition (agent and parameters), or both. With both, nothing tells its successor from an unrelated
-   * resource, so the cluster must be free to stop the old one. An older release loses track of a service after either change.
-   */
-  readonly resourceEdits: "none" | "ids" | "definitions" | "both";
   /** Mean interval between changes of the votes; absent: never. */
   readonly votesIntervalMs?: number;
   /** Mean delay before a crashed process is restarted, and before a machine is powered on again. */
@@ -213,23 +208,19 @@ function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, numbe
   return weights;
 }
 
-/** Operations that can leave services running on a node on which the cluster must not stop them. */
-const LEAVE_SERVICES: readonly OperationKind[] = ["node-maintenance", "keep-services", "restart-in-maintenance"];
+/** An older release loses track of a service that is no longer configured as it was started. */
+const NEED_START_RECORDS: readonly OperationKind[] = [
+  "rename",
+  "change-agent",
+  "change-parameters",
+  "delete",
+  "secret-missing",
+];
 
-/** The operations that each kind of run leaves out. */
-const EXCLUDED_OPERATIONS: Readonly<Record<Dials["resourceEdits"], readonly OperationKind[]>> = {
-  none: ["rename", "delete", "change-agent", "change-parameters", "secret-missing"],
-  ids: ["change-agent", "change-parameters"],
-  definitions: ["rename"],
-  both: LEAVE_SERVICES,
-};
-
-/** The same parameters with these changes of resources, and without what would make them unsafe. */
-export function withResourceEdits(dials: Dials, resourceEdits: Dials["resourceEdits"]): Dials {
-  // A node that restarts during maintenance leaves its services, too.
-  const faultWeights = { ...dials.faultWeights, ...(resourceEdits === "both" && { "graceful-restart": 0 }) };
-  const operationWeights = { ...dials.operationWeights, ...tableOf(EXCLUDED_OPERATIONS[resourceEdits], () => 0) };
-  return { ...dials, resourceEdits, faultWeights, operationWeights };
+function drawOperationWeights(random: Random, hasOlderNodes: boolean): Record<OperationKind, number> {
+  return tableOf(OPERATION_KINDS, (kind) =>
+    hasOlderNodes && NEED_START_RECORDS.includes(kind) ? 0 : drawWeight(random.fork(kind)),
+  );
 }
 
 function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDials {
@@ -316,8 +307,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
     /** At least a hundred per run. */
     changeIntervalMs: random.between(800, 2_200),
     operationIntervalMs: operations.between(5_000, 25_000),
-    operationWeights: tableOf(OPERATION_KINDS, (kind) => drawWeight(operations.fork(kind))),
-    resourceEdits: processes.featureLevels === undefined ? operations.pick(["ids", "definitions", "both"]) : "none",
+    operationWeights: drawOperationWeights(operations, processes.featureLevels !== undefined),
     ...(hasVotes && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
     /** In some runs a supervisor restarts it at once. */
     restartMs: random.between(500, 8_000) * (random.chance(0.25) ? 0.01 : 1),

@@ -192,7 +192,7 @@ const unseenNodes = (dials: Dials): Dials => ({
 });
 /** Older releases report no start records. */
 const upgradesWithoutProbes = (dials: Dials): Dials => ({
-  ...withoutProbes({ ...quiet(dials), featureLevels: [3, 3, 3], resourceEdits: "none" }),
+  ...withoutProbes({ ...quiet(dials), featureLevels: [3, 3, 3] }),
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
@@ -200,7 +200,6 @@ const upgradesWithoutProbes = (dials: Dials): Dials => ({
 function frequent(operations: Partial<Dials["operationWeights"]>, faults: Partial<Dials["faultWeights"]> = {}) {
   return ({ featureLevels: _current, ...dials }: Dials): Dials => ({
     ...quiet(dials),
-    resourceEdits: "rename" in operations ? "both" : "definitions",
     operationIntervalMs: 1_500,
     operationWeights: { ...NO_OPERATIONS, ...operations },
     faultIntervalMs: 2_000,

@@ -10,7 +10,6 @@ import {
   reduced,
   withoutFaults,
   withoutProbes,
-  withResourceEdits,
 } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
@@ -130,8 +129,7 @@ function dialsOf({ seed, nodes, setup: wanted = {}, small, ordinary, layer, turn
     if (random.fork("calm").chance(FAULT_FREE_SHARE)) dials = withoutFaults(dials);
     if (random.fork("probes").chance(WITHOUT_PROBES_SHARE)) dials = withoutProbes(dials);
   }
-  dials = turn?.(dials) ?? dials;
-  return withResourceEdits(dials, dials.resourceEdits);
+  return turn?.(dials) ?? dials;
 }
 
 export async function passTime(world: World, untilMs: number, enough = (): boolean => false): Promise<void> {

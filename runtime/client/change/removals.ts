@@ -12,7 +12,7 @@ import { activeServices, isLeftOn, type LeftRunning, leftRunning, leftRunningTex
 import { definitionOf, unmanagedIn } from "./deferred-restarts.ts";
 
 const RISK =
-  "The cluster stops a removed service or a surplus instance once its node is online and out of maintenance. A renamed or uncloned service is interrupted then. Until then it may run twice, unless only its id has changed.";
+  "The cluster stops a removed service or a surplus instance once its node is online and out of maintenance. Until then, resources that you add do not start, and an uncloned service runs twice. A renamed one is interrupted then.";
 
 /**
  * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such option.

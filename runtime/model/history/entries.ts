@@ -25,6 +25,8 @@ export interface Entry {
 /** Attributes of an orphan's <lrm_resource>: the settings of its stop when it was deleted. */
 export const ORPHAN_TIMEOUT = "systole-stop-timeout";
 export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
+/** An attribute of <node_state>: the resources that may replace an orphan that the node leaves running. */
+export const SUCCESSORS = "systole-successors";
 
 export const STATUS = {
   pending: -1,

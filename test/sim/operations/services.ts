@@ -36,8 +36,7 @@ function anyService({ dials }: World, random: Random): string {
 }
 
 export function rename(world: World, random: Random): Script {
-  const more =
-    world.dials.resourceEdits === "both" ? random.pick([[withOtherAgent(random)], [withOtherPort(random)]]) : [];
+  const more = random.pick([[], [withOtherAgent(random)], [withOtherPort(random)]]);
   return rewriteResource(world, anyService(world, random), "rename", [withNewId(world), ...more]);
 }
 
@@ -74,11 +73,7 @@ export function* deleteAndCreate(world: World, random: Random): Script {
   if (!(yield* change(world, `delete ${id}`, (cib) => deleteEdits(cib, id, true)))) return false;
   yield random.exponential(random.pick([100, 5_000]));
 
-  const { resourceEdits } = world.dials;
-  const rewrites = [
-    ...(resourceEdits !== "definitions" && random.chance(0.5) ? [withNewId(world)] : []),
-    ...(resourceEdits !== "ids" && random.chance(0.5) ? [withOtherAgent(random)] : []),
-  ];
+  const rewrites = [withNewId(world), withOtherAgent(random)].filter(() => random.chance(0.5));
   const created = rewrites.reduce((result, rewrite) => rewrite(result, service), primitive);
   return yield* change(world, `create ${created.attributes["id"]}`, () =>
     plan([{ edit: "put", parent: RESOURCES, element: created }], "Created."),
@@ -93,9 +88,7 @@ export function* loseSecret(world: World, random: Random): Script {
   for (const { agents } of nodes) agents.missingSecrets.add(service);
 
   yield random.between(0, 4_000);
-  // Either change needs a stop.
-  const rewrite = world.dials.resourceEdits === "ids" ? withNewId(world) : withOtherPort(random);
-  if (random.chance(0.5)) yield* rewriteResource(world, service, "edit", [rewrite]);
+  if (random.chance(0.5)) yield* rewriteResource(world, service, "change the port of", [withOtherPort(random)]);
   yield random.exponential(10_000);
 
   for (const { agents } of nodes) agents.missingSecrets.delete(service);

@@ -13,7 +13,7 @@ import type { ControllerContext } from "../effects.ts";
 import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
-import { recordOrphanStops } from "../maintenance/orphan-stops.ts";
+import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
@@ -216,7 +216,7 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
 
-    recordOrphanStops(context);
+    describeOrphans(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const probed = withKeptServicesProbed(context);
     const cib =

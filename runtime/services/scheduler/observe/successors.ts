@@ -1,6 +1,7 @@
 // Which resources may be the successor of an orphan. A renamed resource is an orphan and a new resource, and nothing in the CIB links the two.
 
-import { flatMap } from "../../../kernel/objects.ts";
+import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { SUCCESSORS } from "../../../model/history/entries.ts";
 import { startDigests } from "../define/changes.ts";
 import { copiesOf } from "./queries.ts";
 import type { Fact, Instance, Node, Observation } from "./state.ts";
@@ -26,17 +27,27 @@ export function configuredAs({ definitions }: Observation, instance: Instance, n
   return startDigests(definitions, instance.primitive, node).map((digest) => `${agentOf(instance)} ${digest}`);
 }
 
+/** What may replace an orphan that cannot be stopped. That may last, and must not hold up the services that have run beside it. */
+export function successorsOf(cluster: Observation, orphan: Instance): Instance[] {
+  // With stop-orphan-resources=false, no new resource would ever start.
+  const isTemporary = cluster.definitions.properties.stopRemoved;
+  const added = new Set(isTemporary ? flatMap(orphan.active, ({ node }) => successorsOn(node)) : NONE);
+
+  return cluster.instances.filter((instance) => {
+    if (instance.removed) return false;
+    if (added.has(instance.primitive.id)) return true;
+    if (agentOf(instance) !== agentOf(orphan)) return false;
+    return orphan.active.some((copy) => isRenamed(cluster, copy, instance));
+  });
+}
+
 /** It is configured as that copy of another resource was started. */
-export function isRenamed(cluster: Observation, copy: Fact, instance: Instance): boolean {
+function isRenamed(cluster: Observation, copy: Fact, instance: Instance): boolean {
   const started = startedAs(copy);
   return configuredAs(cluster, instance, copy.node).some((service) => started.includes(service));
 }
 
-/** It has never run. While a node is away, mere probes do not prove that: the resource may be failing over from there. */
-export function isNew({ nodes, definitions }: Observation, instance: Instance): boolean {
-  if (definitions.properties.startupProbes && copiesOf(instance).every(({ facts }) => facts.length === 0)) return true;
-
-  const entries = flatMap(instance.facts, ({ history }) => history?.children ?? []);
-  const hasOnlyProbes = entries.every(({ attributes }) => attributes["operation"] === "monitor");
-  return hasOnlyProbes && nodes.every(({ presence }) => presence === "online");
+/** The ids of the primitives that were added with the deletion of an orphan that this node leaves running, or later. */
+function successorsOn({ state }: Node): readonly string[] {
+  return state?.attributes[SUCCESSORS]?.split(" ") ?? NONE;
 }

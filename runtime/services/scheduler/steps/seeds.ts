@@ -3,7 +3,7 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Fact, Instance } from "../observe/state.ts";
-import { agentOf, isNew, isRenamed, mayReplace } from "../observe/successors.ts";
+import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isStuck } from "./goal.ts";
@@ -173,16 +173,12 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
 
   return flatMap(stuck, (orphan) => {
     const premise: Premise = { kind: "stuck-orphan", instance: orphan };
-    const namesakes = cluster.instances.filter((other) => !other.removed && agentOf(other) === agentOf(orphan));
+    const isPromoted = orphan.active.some(({ role }) => role === "Promoted");
 
-    return flatMap(namesakes, (instance): Finding[] => {
-      // Maintenance may last, and must not hold up services that merely have the same agent.
-      const copies = orphan.active.filter((copy) => isRenamed(cluster, copy, instance));
-      const isSuccessor = copies.length > 0 || (orphan.frozen === "failed" && isNew(cluster, instance));
-      if (isSuccessor && mayReplace(instance)) return [{ instance, claim: "no start", premise }];
-
+    return flatMap(successorsOf(cluster, orphan), (instance): Finding[] => {
+      if (mayReplace(instance)) return [{ instance, claim: "no start", premise }];
       // Probes may have found its other copies under the new id.
-      return copies.some(({ role }) => role === "Promoted") ? [{ instance, claim: "no promote", premise }] : [];
+      return isPromoted ? [{ instance, claim: "no promote", premise }] : [];
     });
   });
 }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { SUCCESSORS } from "../../../../runtime/model/history/entries.ts";
 import { Cluster } from "../cluster.ts";
 import { Machine } from "./machine.ts";
 
@@ -117,14 +118,14 @@ test("a renamed service does not start while the old one has failed to stop, unt
   rig.machine("n3").override = ({ resource }) => ({
     outcome: { outcome: "exit", code: resource.id === "old" ? 1 : 7, reason: "" },
   });
-  rig.configure(primitive("new"), "n2", options);
+  rig.configure(primitive("new", SCRIPT, "2"), "n2", options);
   rig.cleanUp();
   rig.run(SETTLE_MS);
   assert.deepEqual(rig.services, ["script:1 n3"]);
 
   rig.cleanUp({ resource: "old", release: true });
   rig.run(SETTLE_MS);
-  assert.deepEqual([rig.services, rig.machine("n3").records.resources()], [["script:1 n2", "script:1 n3"], []]);
+  assert.deepEqual([rig.services, rig.machine("n3").records.resources()], [["script:2 n2", "script:1 n3"], []]);
 });
 
 test("a monitor whose first result crosses a cleanup is started again", () => {
@@ -179,6 +180,25 @@ test("a renamed service does not start while the old one is left running, and an
   const rig = new Rig(primitive("old"), "n3");
   rig.configure(primitive("new") + primitive("other", SCRIPT, "2"), "n2", { "stop-orphan-resources": "false" });
   assert.deepEqual(rig.done, ["start other n2"]);
+});
+
+test("while a node in maintenance runs a deleted service, only older resources start", () => {
+  const rig = new Rig(primitive("old"), "n3");
+  const setMaintenance = (value: string) => {
+    const attribute = { node: "n3", name: "maintenance", value, dampeningMs: 0, who: "test" };
+    rig.input(1, { type: "request", request: { id: `maintenance ${value}`, request: "attribute", ...attribute } });
+    rig.run(SETTLE_MS);
+  };
+  const older = primitive("older", SCRIPT, "2");
+  const disabled = `<meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
+  rig.configure(primitive("old") + older.replace("</primitive>", disabled), "n3");
+  setMaintenance("true");
+
+  rig.configure(primitive("new", PLUGIN) + older, "n2");
+  assert.deepEqual(rig.done, ["start older n2"]);
+
+  setMaintenance("false");
+  assert.deepEqual([rig.done.slice(1), rig.xml(1).includes(SUCCESSORS)], [["stop old n3", "start new n2"], false]);
 });
 
 test("a service that gets the parameters of another one starts when that has stopped", () => {

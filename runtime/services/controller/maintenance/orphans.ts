@@ -1,0 +1,131 @@
+// Tells the scheduler what the history of the configuration, which every node stores, knows about each orphan:
+//
+// - The timeout and on-fail of its stop. With the defaults, a slow database would get its node fenced for a rename.
+// - The resources that were added with its deletion or later. Any of them may be its successor.
+//
+// Both are written to the status, so that all who plan from the CIB agree.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { reverted } from "../../../kernel/cib/history.ts";
+import type { CibEdit, LogSnapshot } from "../../../kernel/messages.ts";
+import { baseId, primitivesIn } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { historiesOf, ORPHAN_ON_FAIL, ORPHAN_TIMEOUT, SUCCESSORS } from "../../../model/history/entries.ts";
+import { nodeStatePath } from "../../attributes/edits.ts";
+import { define } from "../../scheduler/define/define.ts";
+import { operationOf } from "../../scheduler/define/operations.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
+import { activeResources } from "../status/history.ts";
+import { isDown } from "../status/node-states.ts";
+import { historyPath } from "../status/results.ts";
+import { isConfigured } from "./kept-services.ts";
+import { unmanagedServices } from "./unmanaged.ts";
+
+/** So many of the longest ids fit into one value. */
+const MAX_SUCCESSORS = 1000;
+
+/** An orphan just before its deletion. */
+interface LastDefinition {
+  /** The attributes for its <lrm_resource>. */
+  readonly stop: Readonly<Record<string, string | null>>;
+  /** The primitives of that time. */
+  readonly contemporaries: ReadonlySet<string>;
+}
+
+/** By the id of the primitive. Undefined for one that the history does not reach back to. */
+type LastDefinitions = Map<string, LastDefinition | undefined>;
+
+/** Call before each plan, because a cleanup or a restart of its node replaces a history. */
+export function describeOrphans(context: ControllerContext): void {
+  const { working } = context.writer;
+  const states = childrenNamed(childNamed(working, "status"), "node_state")
+    .map((state) => ({ state, orphans: orphansOn(working, state) }))
+    .filter(({ state, orphans }) => orphans.length > 0 || SUCCESSORS in state.attributes);
+  const log = states.length === 0 ? undefined : context.config.storedLog?.();
+  if (log === undefined) return;
+
+  const ids = states.flatMap(({ orphans }) => orphans.map(({ attributes }) => baseId(attributes["id"] ?? "")));
+  const last = lastDefinitions(ids, log, context);
+  const edits = states.flatMap(({ state, orphans }) => [
+    ...orphans.flatMap((orphan) => stopEdits(state, orphan, last)),
+    ...successorEdits(state, last, context),
+  ]);
+  // A report is dropped at a view change, after which the history may be gone.
+  if (edits.length > 0) context.writer.report(edits, undefined);
+}
+
+function stopEdits(state: Element, { attributes: present }: Element, last: LastDefinitions): CibEdit[] {
+  const { id = "" } = present;
+  const attributes = last.get(baseId(id))?.stop ?? {};
+  if (Object.entries(attributes).every(([name, value]) => (present[name] ?? null) === value)) return [];
+
+  const path = [...historyPath(state.attributes["id"] ?? ""), { name: "lrm_resource", id }];
+  return [{ edit: "set", path, attributes }];
+}
+
+/** Only for the orphans that the node leaves running. Every start waits for the stop of the others. */
+function successorEdits(state: Element, last: LastDefinitions, context: ControllerContext): CibEdit[] {
+  const cib = context.writer.working;
+  const nodeId = state.attributes["id"] ?? "";
+  const left = isDown(state) ? activeResources(cib, nodeId) : unmanagedServices(cib, configurationOf(context), nodeId);
+  const failed = historiesOf(state).flatMap((history) =>
+    hasFailedToStop(history) ? (history.attributes["id"] ?? []) : [],
+  );
+  const orphans = [...left, ...failed].filter((id) => !isConfigured(cib, id));
+  const eras = [...new Set(orphans.flatMap((id) => last.get(baseId(id))?.contemporaries ?? []))];
+
+  const configured = primitivesIn(configSection(cib, "resources")).map(({ attributes }) => attributes["id"] ?? "");
+  const added = configured.filter((id) => eras.some((contemporaries) => !contemporaries.has(id)));
+  const list = added.slice(0, MAX_SUCCESSORS).join(" ");
+  if (list === (state.attributes[SUCCESSORS] ?? "")) return [];
+  return [{ edit: "set", path: nodeStatePath(nodeId), attributes: { [SUCCESSORS]: list || null } }];
+}
+
+function hasFailedToStop({ children }: Element): boolean {
+  return children.some(({ attributes }) => attributes["operation"] === "stop" && attributes["rc-code"] !== "0");
+}
+
+/** The resources section that each node_state has no orphans by. Between two plans, most nodes report nothing new. */
+const checked = new WeakMap<Element, Element | undefined>();
+
+function orphansOn(cib: Element, state: Element): Element[] {
+  const resources = configSection(cib, "resources");
+  if (resources !== undefined && checked.get(state) === resources) return [];
+
+  const orphans = historiesOf(state).filter(({ attributes }) => !isConfigured(cib, attributes["id"] ?? ""));
+  if (orphans.length === 0) checked.set(state, resources);
+  return orphans;
+}
+
+/** By stored document. */
+const found = new WeakMap<Element, LastDefinitions>();
+
+function lastDefinitions(ids: readonly string[], log: LogSnapshot, context: ControllerContext): LastDefinitions {
+  const known: LastDefinitions = found.get(log.cib) ?? new Map();
+  found.set(log.cib, known);
+
+  const wanted = new Set(ids.filter((id) => !known.has(id)));
+  for (const id of wanted) known.set(id, undefined);
+
+  const { md5Hex, timeZoneOffsetMinutes } = context.config;
+  const options = { nowEpochSeconds: Math.floor(context.epochMs / 1000), md5Hex, timeZoneOffsetMinutes };
+  let document: Element | undefined = log.cib;
+  for (const change of log.history.toReversed()) {
+    if (wanted.size === 0) break;
+
+    const earlier: Element | undefined = reverted(document, change);
+    if (earlier === undefined) break;
+    document = earlier;
+    if (![...wanted].some((id) => isConfigured(earlier, id))) continue;
+
+    const definitions = define(earlier, options);
+    const contemporaries = new Set(definitions.primitives.map(({ id }) => id));
+    for (const primitive of definitions.primitives) {
+      if (!wanted.delete(primitive.id)) continue;
+      const { timeoutMs, meta } = operationOf(definitions, primitive, "stop", 0);
+      const stop = { [ORPHAN_TIMEOUT]: `${timeoutMs}ms`, [ORPHAN_ON_FAIL]: meta.get("on-fail") ?? null };
+      known.set(primitive.id, { stop, contemporaries });
+    }
+  }
+  return known;
+}
