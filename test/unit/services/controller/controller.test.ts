@@ -94,16 +94,22 @@ test("the new plan adopts an identical pending operation", () => {
   assert.deepEqual(harness.operations, ["n2 start a", "n2 start b"]);
 });
 
+/** The start of "c", and then its recurring monitor. */
+const MONITORED = [
+  resource(8, "start", "c", 3),
+  resource(9, "monitor", "c", 3, { attributes: { CRM_meta_interval: "10000" } }),
+];
+
 test("a failed start counts as INFINITY, a failed monitor as one more; a probe does not count", () => {
-  const interval = { attributes: { CRM_meta_interval: "10000" } };
   const harness = started([
     resource(1, "start", "a", 2),
-    resource(2, "monitor", "c", 3, interval),
+    ...MONITORED,
     resource(3, "monitor", "d", 3, { attributes: { CRM_meta_op_target_rc: "7" } }),
   ]);
+  harness.result(2);
   harness.result(0, 1, { reason: "no" });
-  harness.result(1, 7);
-  harness.result(2, 0);
+  harness.result(3, 7);
+  harness.result(1, 0);
   assert.match(harness.xml, /name="fail-count-a#start_0" value="INFINITY"/);
   assert.match(harness.xml, /name="fail-count-c#monitor_10000" value="1"/);
   assert.doesNotMatch(harness.xml, /fail-count-d/);
@@ -113,17 +119,18 @@ test("a failed start counts as INFINITY, a failed monitor as one more; a probe d
 });
 
 test("a duplicate result counts once, and is acknowledged when it is committed", () => {
-  const harness = started([resource(1, "monitor", "c", 3, { attributes: { CRM_meta_interval: "10000" } })]);
-  harness.result(0, 7, { callId: 5 });
-  harness.result(0, 7, { callId: 5 });
+  const harness = started(MONITORED);
+  harness.result(0);
+  harness.result(1, 7, { callId: 5 });
+  harness.result(1, 7, { callId: 5 });
   assert.match(harness.xml, /name="fail-count-c#monitor_10000" value="1"/);
   const noted = harness.effects.filter((effect) => effect.type === "send" && effect.message.type === "operation-noted");
-  assert(noted.length >= 1);
+  assert(noted.length >= 2);
 });
 
 test("a late result of a cancelled monitor is ignored", () => {
   const harness = started(
-    [resource(1, "monitor", "c", 3, { attributes: { CRM_meta_interval: "10000" } })],
+    MONITORED,
     [],
     [
       resource(1, "cancel", "c", 3, {
@@ -132,10 +139,11 @@ test("a late result of a cancelled monitor is ignored", () => {
     ],
   );
   harness.result(0);
+  harness.result(1);
   assert.match(harness.xml, /c_monitor_10000/);
   harness.configurationChanges();
   assert.doesNotMatch(harness.xml, /c_monitor_10000/);
-  harness.result(0, 7);
+  harness.result(1, 7);
   assert.doesNotMatch(harness.xml, /fail-count/);
 });
 
