@@ -200,6 +200,7 @@ export class Computer implements NodeFacts {
   /** `systole restore --overwrite`. It is carried out before the next start, and repeated if the disk or the power fails. */
   restore(backup: LogSnapshot): void {
     this.#plan += 1;
+    this.staysStopped = true;
     this.disk.interrupt(false);
     this.#restoring = { backup };
   }
