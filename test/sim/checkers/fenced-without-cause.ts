@@ -11,15 +11,19 @@ const SETTLED_MS = 2_000;
 
 export class FencedWithoutCause implements Checker {
   readonly name = "fenced-without-cause";
-  readonly sees = ["fence-cause", "power", "view", "second", "event"] as const;
+  readonly sees = ["fence-cause", "power", "ended", "agent-call", "view", "second", "event"] as const;
   readonly #withCause = new Set<NodeFacts>();
   /** The incarnation of each node that all others have admitted, and none has missed since. */
   readonly #admitted = new Map<NodeFacts, number>();
+  /** Its process has crashed, and no coordinator has called an agent there since. On slow disks, the status shows that late. */
+  readonly #crashed = new Set<NodeFacts>();
   #lastViewMs = 0;
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "fence-cause") this.#withCause.add(seen.node);
     if (seen.seen === "power" && seen.power === "on") this.#withCause.delete(seen.node);
+    if (seen.seen === "ended" && !seen.clean) this.#crashed.add(seen.node);
+    if (seen.seen === "agent-call") this.#crashed.delete(seen.node);
     if (seen.seen === "view") this.#viewChanged(seen.view, facts);
     if (seen.seen === "second" && facts.nowMs - this.#lastViewMs >= SETTLED_MS) this.#admit(facts);
     if (seen.seen !== "event" || seen.event.code !== "fence-begins" || seen.event.severity === "info") return undefined;
@@ -38,7 +42,7 @@ export class FencedWithoutCause implements Checker {
   #admit({ members }: Facts): void {
     const running = members.filter(({ life }) => life !== undefined);
     for (const node of running)
-      if (node.life !== undefined && running.every((other) => hasAdmitted(other, node)))
+      if (node.life !== undefined && !this.#crashed.has(node) && running.every((other) => hasAdmitted(other, node)))
         this.#admitted.set(node, node.life.incarnation);
   }
 }
