@@ -57,7 +57,9 @@ export class ActionUnheard implements Checker {
       }
       if (!action.heard) {
         const history = historyOf(life.cib, node, resource);
-        action.heard = history.digest !== before && !history.pending;
+        // After a change of the agent, the history is deleted with the result of the stop.
+        const isDeleted = action.verb === "stop" && history.digest === 0;
+        action.heard = isDeleted || (history.digest !== before && !history.pending);
       }
       if (action.heard && endedMs !== undefined) {
         this.#actions.delete(key);
