@@ -149,8 +149,8 @@ test("a probe finds a resource that was started with other parameters, and names
   const secret = join(directory, "secret");
   writeFileSync(secret, "one");
   const parameters = { ip: "1", key: `secret:file:${secret}` };
-  const probe = async (more: Partial<AgentCall>) => {
-    const outcome = await call(newIncarnation(), callOf("address", "monitor", more));
+  const probe = async (more: Partial<AgentCall>, node = newIncarnation()) => {
+    const outcome = await call(node, callOf("address", "monitor", more));
     return ["code" in outcome && outcome.code, outcome.outdated];
   };
   await call(newIncarnation(), callOf("address", "start", { parameters }));
@@ -158,8 +158,9 @@ test("a probe finds a resource that was started with other parameters, and names
   assert.deepEqual(await probe({ parameters }), [0, undefined], "a new secret is no change");
   assert.deepEqual(await probe({ parameters: { ...parameters, more: "x" } }), [0, { parameters }]);
   rmSync(secret);
-  assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
-  await call(newIncarnation(), callOf("address", "stop", { parameters: { ip: "2" } }));
+  const node = newIncarnation();
+  assert.deepEqual(await probe({ parameters: { ip: "2" } }, node), [0, { parameters }], "another address");
+  await call(node, callOf("address", "stop", { parameters: { ip: "2" } }));
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
 });
 
