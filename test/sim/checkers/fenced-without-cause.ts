@@ -48,7 +48,7 @@ export class FencedWithoutCause implements Checker {
 }
 
 function hasAdmitted({ life }: NodeFacts, node: NodeFacts): boolean {
-  const isInView = life?.standing?.established && life.standing.view.members.some(({ id }) => id === node.id);
+  const isInView = life?.standing?.established && life.view?.members.some(({ id }) => id === node.id);
   const state = isInView && life.cib ? nodeState(life.cib, `${node.id}`)?.attributes : undefined;
   return (
     state?.[INCARNATION] === `${node.life?.incarnation}` && state["join"] === "member" && state["in_ccm"] !== "false"
