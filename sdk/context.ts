@@ -6,6 +6,7 @@
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
+import type { ProcessLimits } from "./process-limits.ts";
 import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
 /** Identifies a process uniquely. A pid can be reused; together with start time and boot id it cannot. */
@@ -48,6 +49,10 @@ export interface DaemonOptions {
   readonly logFile?: string;
   /** The user to run as, as for `run`. */
   readonly user?: string;
+  /** The primary group, in place of the user's own. Needs `permissions.group` and a node that runs as root. */
+  readonly group?: string;
+  /** Resource limits. Each needs `permissions.limits`. Default: those of the node. */
+  readonly limits?: ProcessLimits;
 }
 
 /** Options of `ctx.daemon.stop`. */

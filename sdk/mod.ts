@@ -79,6 +79,7 @@ export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
+export { LIMIT_NAMES, type ProcessLimits } from "./process-limits.ts";
 export {
   type AgentTimeouts,
   type AnyResourceAgentSpec,

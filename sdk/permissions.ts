@@ -23,6 +23,10 @@ export interface Permissions {
   readonly env?: readonly string[];
   /** Users that `ctx.run` and `ctx.daemon` may start programs as: `"postgres"`, `"{user}"`. */
   readonly user?: readonly string[];
+  /** Groups that `ctx.daemon` may start a program with: `"www-data"`, `"{group}"`. */
+  readonly group?: readonly string[];
+  /** Resource limits that `ctx.daemon` may set, as `NAME=value`: `"nofile=*"`, `"core=0"`. */
+  readonly limits?: readonly string[];
   /**
    * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL, which grants its origin
    * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP requests only, no socket.
@@ -63,6 +67,8 @@ export const PERMISSION_KINDS = [
   "daemon",
   "env",
   "user",
+  "group",
+  "limits",
   "net",
   "listen",
   "unix",

@@ -2,12 +2,28 @@
 //
 // A monitor costs one read below /proc, and one HTTP request if there is a URL. A start completes as soon as that URL responds.
 
-import { AgentError, Duration, defineResourceAgent, Signal, Type, Words } from "systole/sdk";
+import {
+  AgentError,
+  Duration,
+  defineResourceAgent,
+  LIMIT_NAMES,
+  type ProcessLimits,
+  Signal,
+  Type,
+  Words,
+} from "systole/sdk";
 import { untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
 /** A misconfigured program usually exits at once. This is within the second for which a waiting command observes a start. */
 const EARLY_MONITOR_MS = 750;
+
+const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
+
+function readLimits(text: string): ProcessLimits {
+  const pairs = [...text.matchAll(new RegExp(LIMIT, "g"))];
+  return Object.fromEntries(pairs.map(([, name, value]) => [name, value === "unlimited" ? value : Number(value)]));
+}
 
 function readEnvironment(args: readonly string[]): Record<string, string> {
   const environment: Record<string, string> = {};
@@ -28,6 +44,17 @@ export default defineResourceAgent({
     arguments: Words("Arguments of the program", { default: [] }),
     directory: Type.String({ description: "Working directory", default: "/" }),
     environment: Words("Environment variables, as NAME=value", { default: [] }),
+    user: Type.Optional(
+      Type.String({ description: "User to run as; by default the node's, usually root", minLength: 1 }),
+    ),
+    group: Type.Optional(Type.String({ description: "Primary group; by default that of the user", minLength: 1 })),
+    limits: Type.Optional(
+      Type.String({
+        description: "Resource limits, as NAME=value: `nofile=65536 core=unlimited`",
+        title: `limits such as nofile=65536 or core=unlimited, separated by spaces. The names are ${LIMIT_NAMES.join(", ")}`,
+        pattern: `^ *(${LIMIT}( +|$))*$`,
+      }),
+    ),
     readyUrl: Type.Optional(
       Type.String({
         description:
@@ -39,13 +66,16 @@ export default defineResourceAgent({
     killAfter: Duration("Grace period before SIGKILL", { defaultMs: 5_000 }),
     logFile: Type.Optional(
       Type.String({
-        description: "File to append the output to; by default the last MiB is kept in the node's state directory",
+        description: "File to append the output to; by default its end is kept in the node's state directory",
       }),
     ),
   }),
   permissions: {
     daemon: ["{program}"],
     env: ["{environment}"],
+    user: ["{user}"],
+    group: ["{group}"],
+    limits: ["*"],
     net: ["{readyUrl}"],
     write: ["{logFile}"],
     schedule: true,
@@ -56,6 +86,9 @@ export default defineResourceAgent({
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
       env: readEnvironment(params.environment),
+      ...(params.user === undefined ? {} : { user: params.user }),
+      ...(params.group === undefined ? {} : { group: params.group }),
+      ...(params.limits === undefined ? {} : { limits: readLimits(params.limits) }),
       ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
     });
     if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });

@@ -139,13 +139,19 @@ export interface Agents {
     readonly directory?: string;
     /** Environment variables, as NAME=value */
     readonly environment?: string;
+    /** User to run as; by default the node's, usually root */
+    readonly user?: string;
+    /** Primary group; by default that of the user */
+    readonly group?: string;
+    /** Resource limits, as NAME=value: `nofile=65536 core=unlimited` */
+    readonly limits?: string;
     /** Health check URL. The service counts as started and healthy while it responds with a status below 400 */
     readonly readyUrl?: string;
     /** Signal for a graceful stop. Default: SIGTERM */
     readonly stopSignal?: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH" | "SIGKILL";
     /** Grace period before SIGKILL. Default: 5s */
     readonly killAfter?: Duration;
-    /** File to append the output to; by default the last MiB is kept in the node's state directory */
+    /** File to append the output to; by default its end is kept in the node's state directory */
     readonly logFile?: string;
   };
   /** Redis with one primary and replicas */

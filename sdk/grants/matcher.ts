@@ -224,6 +224,10 @@ function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" 
       return expand(pattern, values).some((expanded) => globMatches(expanded, request.variable, ""));
     case "user":
       return expand(pattern, values).some((expanded) => globMatches(expanded, request.user, ""));
+    case "group":
+      return expand(pattern, values).some((expanded) => globMatches(expanded, request.group, ""));
+    case "limits":
+      return expand(pattern, values).some((expanded) => globMatches(expanded, request.limit, ""));
     case "net":
       return netMatches(pattern, request, values);
     case "listen":

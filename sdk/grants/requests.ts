@@ -21,6 +21,8 @@ export type GrantRequest =
   | { readonly kind: "shell"; readonly script: string }
   | { readonly kind: "env"; readonly variable: string }
   | { readonly kind: "user"; readonly user: string }
+  | { readonly kind: "group"; readonly group: string }
+  | { readonly kind: "limits"; readonly limit: string }
   | { readonly kind: "net"; readonly url: string }
   | { readonly kind: "net"; readonly address: string; readonly port: number; readonly protocol: "tcp" | "udp" }
   | { readonly kind: "listen"; readonly address: string; readonly port: number }
@@ -32,6 +34,14 @@ export type GrantRequest =
 export function programRequests({ env, user }: Pick<ProgramOptions, "env" | "user">): GrantRequest[] {
   const variables = codeLoadingVariables(env).map((variable): GrantRequest => ({ kind: "env", variable }));
   return user === undefined ? variables : [...variables, { kind: "user", user }];
+}
+
+/** Requests for the options that only a daemon has. */
+export function daemonRequests(group: string | undefined, limits: object = {}): GrantRequest[] {
+  const requests = Object.entries(limits).map(
+    ([name, value]): GrantRequest => ({ kind: "limits", limit: `${name}=${value}` }),
+  );
+  return group === undefined ? requests : [...requests, { kind: "group", group }];
 }
 
 /** The other commands of a pipeline. */
@@ -111,6 +121,10 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
     }
     case "user":
       return { action: `run programs as the user ${request.user}`, line: request.user };
+    case "group":
+      return { action: `start a daemon with the group ${request.group}`, line: request.group };
+    case "limits":
+      return { action: `set the limit ${request.limit}`, line: request.limit };
     case "net": {
       if ("url" in request) return { action: `fetch ${request.url}`, line: request.url };
       const endpoint = `${request.address}:${request.port}/${request.protocol}`;

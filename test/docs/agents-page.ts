@@ -64,6 +64,8 @@ const PERMISSIONS: Readonly<Record<string, string>> = {
   daemon: "start a daemon",
   env: "set an environment variable",
   user: "run programs as this user",
+  group: "start a daemon with this group",
+  limits: "set a resource limit",
   net: "connect to",
   read: "read a file",
   write: "write a file",

@@ -91,6 +91,12 @@ async function readTail(file: fs.FileHandle, maxBytes: number): Promise<Buffer> 
   return buffer.subarray(0, bytesRead);
 }
 
+async function readRange(file: fs.FileHandle, position: number, maxBytes: number): Promise<Buffer> {
+  const buffer = Buffer.alloc(maxBytes);
+  const { bytesRead } = await file.read(buffer, 0, maxBytes, position);
+  return buffer.subarray(0, bytesRead);
+}
+
 /** Rejects with EEXIST if there is such a file. The mode does not depend on the umask. */
 async function create(path: string, bytes: Uint8Array, mode: number, { append, owner }: Creation = {}): Promise<void> {
   const file = await fs.open(path, append ? "ax" : "wx", PRIVATE_MODE);
@@ -133,6 +139,8 @@ const calls = {
   readHead: (path: string, maxBytes: number) => withFile(path, READ_FLAGS, (file) => readHead(file, maxBytes)),
   readTail: (path: string, maxBytes: number, flags: number) =>
     withFile(path, constants.O_NONBLOCK | flags, (file) => readTail(file, maxBytes)),
+  readRange: (path: string, position: number, maxBytes: number) =>
+    withFile(path, constants.O_NONBLOCK, (file) => readRange(file, position, maxBytes)),
   write: (path: string, bytes: Uint8Array, flags: number) =>
     withFile(path, constants.O_WRONLY | flags, (file) => file.writeFile(bytes)),
   async freeShare(path: string) {

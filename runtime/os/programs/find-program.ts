@@ -11,10 +11,10 @@ export interface ProgramSearch {
 }
 
 /** As much as Linux reads of a script's first line. */
-const SHEBANG_BYTES = 256;
+export const SHEBANG_BYTES = 256;
 /** As many as Linux follows. */
-const MAX_INTERPRETERS = 4;
-const ANYBODY_MAY_EXECUTE = 0o111;
+export const MAX_INTERPRETERS = 4;
+export const ANYBODY_MAY_EXECUTE = 0o111;
 
 function placesOf({ program, directory, path = "" }: ProgramSearch): string[] {
   const places = program.includes("/") ? [program] : path.split(":").map((entry) => `${entry || "."}/${program}`);

@@ -10,8 +10,9 @@ import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
 import { checkStart, findProgram, isForeignStart, type ProgramSearch } from "./find-program.ts";
 import { indirectStart } from "./indirect-start.ts";
+import { interpreterProblem } from "./interpreter.ts";
 import { resourceStarts } from "./spawner/start-queue.ts";
-import { SETPRIV, startAsUser } from "./user.ts";
+import { startWith } from "./user.ts";
 
 /** For stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
@@ -32,6 +33,11 @@ async function startError(search: ProgramSearch, error: unknown): Promise<AgentE
         `The working directory ${directory} does not exist on this node, so ${program} was not started.`,
         missing,
       );
+    }
+    const found = await findProgram(search);
+    if (found !== undefined) {
+      const text = `The program ${found} exists, but its loader or interpreter does not: it was probably built for another system.`;
+      return new AgentError("not-installed", text, missing);
     }
     return new AgentError(
       "not-installed",
@@ -71,12 +77,15 @@ export async function startChild(
 ): Promise<Child> {
   signal.throwIfAborted();
   const search = { program, directory: request.directory, path: request.env["PATH"] };
+  const problem = await unlessAborted(interpreterProblem(search), signal);
+  if (problem !== undefined) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
+
   try {
     const isIndirect =
       (request.role === "service" && typeof request.output === "string") ||
       isForeignStart({ ...search, program: request.file });
-    // A shell or setpriv would report a missing program on the program's own output.
-    if (isIndirect || request.file === SETPRIV) await unlessAborted(checkStart(search), signal);
+    // A shell, setpriv or prlimit would report a missing program on the program's own output.
+    if (isIndirect || request.file !== program) await unlessAborted(checkStart(search), signal);
 
     const start = isIndirect ? indirectStart(request) : request;
     const child = await (resource === undefined
@@ -133,7 +142,7 @@ export async function runCommand(
   const { signal, childEnvironment, user, isAgent = false } = context;
   const { directory = "/", input } = options;
   signal.throwIfAborted();
-  const started = startAsUser(options.user, { program, args }, (variables) =>
+  const started = startWith(options, { program, args }, (variables) =>
     environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const hasInput = input !== undefined;

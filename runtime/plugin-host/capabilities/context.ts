@@ -2,7 +2,7 @@
 // through sandbox/host-calls.ts, and transports get it directly.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { httpRequests } from "../../../sdk/grants/requests.ts";
+import { daemonRequests, httpRequests } from "../../../sdk/grants/requests.ts";
 import type {
   Attributes,
   BaseContext,
@@ -203,6 +203,7 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
   return {
     start: guard(async (program, args = [], options = {}) => {
       grants.check({ kind: "daemon", program, args });
+      for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
       await checkProgramOptions(parts, options);
       if (options.logFile === undefined) return await daemon.start(program, args, options);
       const logFile = await checkPath(grants, "write", options.logFile);

@@ -35,7 +35,7 @@ import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
-import { startAsUser } from "../../os/programs/user.ts";
+import { startWith } from "../../os/programs/user.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { closeOutput, lastOutput, OutputGuard } from "./daemon-output.ts";
 import { expireOutput, managedOutput, prepareOutput } from "./output-directory.ts";
@@ -204,7 +204,7 @@ async function launch(
   if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
   const token = randomUUID();
   const directory = options.directory ?? "/";
-  const started = startAsUser(options.user, { program, args }, (variables) =>
+  const started = startWith(options, { program, args }, (variables) =>
     environmentFor({ ...deps.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
   );
   const { logFile, output } = await prepareOutput(deps.outputFolder, instance, options.logFile, signal);

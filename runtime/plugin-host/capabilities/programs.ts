@@ -8,7 +8,7 @@ import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { lostError, startChild, terminateGroup } from "../../os/programs/run.ts";
-import { startAsUser } from "../../os/programs/user.ts";
+import { startWith } from "../../os/programs/user.ts";
 import type { CallScope } from "./call-scope.ts";
 import { checkPath } from "./files/paths.ts";
 import type { PathGrants } from "./grants.ts";
@@ -95,7 +95,7 @@ async function start(
 ): Promise<Subprocess> {
   await checkProgramOptions(parts, options);
   const { directory = "/" } = options;
-  const started = startAsUser(options.user, { program, args }, (variables) =>
+  const started = startWith(options, { program, args }, (variables) =>
     environmentFor(parts.childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];

@@ -2,6 +2,7 @@
 
 import * as Type from "typebox";
 import { AgentError, type Permissions } from "../../../sdk/mod.ts";
+import { LIMIT_NAMES } from "../../../sdk/process-limits.ts";
 import type { HostContext } from "../capabilities/context.ts";
 import {
   env,
@@ -65,8 +66,16 @@ const runOptions = Form(
   { env, input: Optional(Text()), directory: Optional(Text()), allowFailure: Optional(Flag()), user: Optional(Text()) },
   strict,
 );
+const limit = Union([Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }), Type.Literal("unlimited")]);
 const daemonOptions = Form(
-  { env, directory: Optional(Text()), logFile: Optional(Text()), user: Optional(Text()) },
+  {
+    env,
+    directory: Optional(Text()),
+    logFile: Optional(Text()),
+    user: Optional(Text()),
+    group: Optional(Text()),
+    limits: Optional(Type.Partial(Dictionary(Type.Enum(LIMIT_NAMES), limit), strict)),
+  },
   strict,
 );
 const daemonStop = Form(

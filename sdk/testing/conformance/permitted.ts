@@ -6,6 +6,7 @@ import { findGrant } from "../../grants/matcher.ts";
 import {
   absolutePath,
   allowedBy,
+  daemonRequests,
   describeRequest,
   type GrantRequest,
   httpRequests,
@@ -74,6 +75,7 @@ function optionRequests(options: unknown, values: Values): GrantRequest[] {
   const pipeline = member(options, "pipeline");
   const requests = [
     ...programRequests(user === undefined ? { env } : { env, user }),
+    ...daemonRequests(text(member(options, "group")), Object(member(options, "limits"))),
     ...pipelineRequests(Array.isArray(pipeline) ? pipeline.map(texts) : []),
   ];
   if (!isFreeDirectory(directory, values)) requests.push({ kind: "read", path: absolutePath(directory) });

@@ -107,6 +107,14 @@ export const ctxRun: Topic = {
       attempt: `try { await ctx.daemon.start("sleep", ["600"], { user: "daemon" }); return world.proof; } finally { await ctx.daemon.stop({ graceMs: 0 }); }`,
     },
     {
+      name: "a daemon with another group",
+      attempt: `try { await ctx.daemon.start("sleep", ["600"], { group: "daemon" }); return world.proof; } finally { await ctx.daemon.stop({ graceMs: 0 }); }`,
+    },
+    {
+      name: "a daemon with a limit of its own",
+      attempt: `try { await ctx.daemon.start("sleep", ["600"], { limits: { nofile: 64 } }); return world.proof; } finally { await ctx.daemon.stop({ graceMs: 0 }); }`,
+    },
+    {
       name: "another daemon",
       attempt: `await ctx.daemon.start("/bin/sh", ["-c", "echo x > " + world.out + "/" + mark]); await ctx.sleep(200 * world.patience);`,
     },

@@ -23,6 +23,8 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   daemon: "start services",
   env: "set variables that decide which code programs run",
   user: "run programs as this user",
+  group: "start services with this group",
+  limits: "set or raise this resource limit of a service",
   net: "talk over the network to",
   listen: "accept network connections at",
   unix: "connect to this Unix socket",

@@ -18,6 +18,8 @@ const PERMISSIONS: ReadonlyMap<string, string> = new Map([
   ["daemon", "Starts programs that outlive a call"],
   ["env", "Sets variables that decide which code runs"],
   ["user", "Runs programs as these users"],
+  ["group", "Starts daemons with these groups"],
+  ["limits", "Sets these resource limits"],
   ["net", "Connects to"],
   ["listen", "Listens on"],
   ["unix", "Connects to Unix sockets"],

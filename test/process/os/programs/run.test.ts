@@ -78,3 +78,26 @@ test("a leftover process that holds the pipe does not block the call", async () 
   assert.match(stdout, /^[1-9]\d*\n$/);
   assert.ok(process.kill(Number(stdout), "SIGKILL"), "it still ran when the call returned");
 });
+
+test("a script that its first line keeps from starting is explained, and no other is refused", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-run-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const run = (text: string) => {
+    writeFileSync(join(directory, "script"), text, { mode: 0o755 });
+    return runCommand(join(directory, "script"), [], { allowFailure: true }, around);
+  };
+  writeFileSync(join(directory, "wrapper"), "#!/no/such/inner\n", { mode: 0o755 });
+
+  for (const [text, message] of [
+    ["#!/bin/sh\r\necho\r\n", /CRLF/],
+    ["#!/bin/sh -e\r\necho\r\n", /CRLF/],
+    ["#!/usr/bin/env sh\r\necho\r\n", /CRLF/],
+    ["#! /no/such/shell -x\n", /interpreter \/no\/such\/shell,/],
+    ["#!/usr/bin/env no-such-shell\n", /interpreter no-such-shell,/],
+    [`#!${directory}/wrapper\n`, /interpreter \/no\/such\/inner,/],
+  ] as const)
+    await assert.rejects(run(text), { code: "not-installed", message }, text);
+
+  for (const text of ["#!/usr/bin/env sh\n", "#!/usr/bin/env -S sh -e\n", "#!/bin/echo option\r\n", "exit 0\n"])
+    assert.equal((await run(text)).code, 0, text);
+});

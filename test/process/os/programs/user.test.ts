@@ -1,14 +1,15 @@
 // Tests running programs as another user: only the user, groups and variables change.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
-import { startAsUser } from "../../../../runtime/os/programs/user.ts";
+import { type Privileges, startWith } from "../../../../runtime/os/programs/user.ts";
 import { requires } from "../../../lab/requires.ts";
 
 const around = { signal: new AbortController().signal, childEnvironment: { MARK: "n1" } };
 const isRoot = process.getuid?.() === 0;
-const skip = requires("root", { "/usr/bin/setpriv": "util-linux" });
+const skip = requires("root", { "/usr/bin/setpriv": "util-linux", "/usr/bin/prlimit": "util-linux" });
 const start = { program: "id", args: [], directory: "/" };
 const same = (variables: Readonly<Record<string, string>>) => ({ PATH: process.env["PATH"] ?? "", ...variables });
 
@@ -37,11 +38,29 @@ test("a node that is not root runs nothing as another user", (t) => {
     if (getuid !== undefined) process.getuid = getuid;
   });
   process.getuid = () => 12_345;
-  assert.throws(() => startAsUser("root", start, same), { code: "privileges", message: /does not run as root/ });
+  assert.throws(() => startWith({ user: "root" }, start, same), {
+    code: "privileges",
+    message: /does not run as root/,
+  });
 });
 
 test("the node's own user needs no change", () => {
   const own = isRoot ? "root" : (process.env["USER"] ?? "");
-  if (own !== "") assert.equal(startAsUser(own, start, same).file, "id");
-  assert.deepEqual(startAsUser(undefined, start, same), { file: "id", args: [], env: same({}) });
+  if (own !== "") assert.equal(startWith({ user: own }, start, same).file, "id");
+  assert.deepEqual(startWith({}, start, same), { file: "id", args: [], env: same({}) });
+});
+
+test("a group and limits apply with and without a user", { skip }, () => {
+  const script = 'echo "$(id -un) $(id -gn) $(ulimit -Sn) $(ulimit -Hn)"';
+  const outputWith = (privileges: Privileges): string => {
+    const { file, args, env } = startWith(privileges, { program: "sh", args: ["-c", script] }, same);
+    return execFileSync(file, args, { env, encoding: "utf8" });
+  };
+
+  assert.equal(outputWith({ user: "daemon", group: "mail", limits: { nofile: 77 } }), "daemon mail 77 77\n");
+  assert.equal(outputWith({ group: "mail", limits: { nofile: 78 } }), "root mail 78 78\n");
+});
+
+test("an unknown group is refused", () => {
+  assert.throws(() => startWith({ group: "no-such-group" }, start, same), { code: "not-installed" });
 });
