@@ -71,7 +71,7 @@ export function applyChange(io: CliIo, flags: ChangeOptions, change: Change): Pr
 export function withVetoHint<T>(flags: ChangeOptions, work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     throw error instanceof SystoleError && isVeto(error)
-      ? new SystoleError(error.code, formatVeto(flags, error))
+      ? new SystoleError(error.code, formatVeto(flags, error), { details: error.details, data: error.data })
       : error;
   });
 }
@@ -115,8 +115,12 @@ export async function printPreview(io: CliIo, flags: ChangeOptions, change: Chan
 /** A veto is only a warning here, and the plan is still shown. */
 export async function previewChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Preview> {
   const preview = await change.preview(applyOptions(io, flags));
-  if (preview.veto !== undefined) io.err(`This change would be refused: ${formatVeto(flags, preview.veto)}\n`);
+  warnOfVeto(io, flags, preview.veto);
   return preview;
+}
+
+export function warnOfVeto(io: CliIo, flags: ChangeOptions, veto: SystoleError | undefined): void {
+  if (veto !== undefined) io.err(`This change would be refused: ${formatVeto(flags, veto)}\n`);
 }
 
 export async function renderPreview(io: CliIo, preview: Preview) {

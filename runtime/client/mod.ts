@@ -54,6 +54,7 @@ export type { Connection } from "./connection.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
 export type { CreateOptions } from "./resources/create.ts";
+export type { RollingPreview, RollingRestart, RollingResult } from "./resources/rolling-restart.ts";
 export type { UpdateOptions } from "./resources/update.ts";
 export type { NodeLoss, WhatIfReport } from "./what-if/types.ts";
 export type { WhatIfOptions } from "./what-if/what-if.ts";
@@ -115,6 +116,7 @@ function resourceOperations(session: Session) {
       start: control.startResources.bind(null, session),
       stop: control.stopResources.bind(null, session),
       restart: control.restartResources.bind(null, session),
+      rollingRestart: control.rollingRestart.bind(null, session),
       setManaged: control.setManaged.bind(null, session),
       cleanup: control.cleanupResources.bind(null, session),
       release: control.releaseResource.bind(null, session),

@@ -67,6 +67,7 @@ export const SIGNATURES = {
     start: ["selector", selector],
     stop: ["selector", selector],
     restart: ["selector, options", selector, options({ ignoreFailedReload: flag })],
+    rollingRestart: ["id, options", text, options({ ignoreFailedReload: flag })],
     setManaged: ["selector, managed", selector, flag],
     cleanup: ["selector, signal", optional(selector), optional(signal)],
     release: ["id, node", text, optional(text)],

@@ -19,6 +19,7 @@ const OCF_NOT_RUNNING = "7";
 /** A running primitive that the cluster neither stops nor starts. */
 export interface Unmanaged {
   readonly resource: string;
+  readonly node: string;
   /** "the cluster is in maintenance" */
   readonly cause: string;
   /** `Run "systole maintenance off"` */
@@ -36,10 +37,10 @@ export function unmanagedIn(cib: Element, isMeant: (resource: string) => boolean
   return left.map(({ node, offline, resource }) => {
     if (offline) {
       const when = `when ${node} is back and managed again`;
-      return { resource, cause: `${node} is offline`, remedy: `Start ${node}`, when };
+      return { resource, node, cause: `${node} is offline`, remedy: `Start ${node}`, when };
     }
     const { cause, command } = causeOf(status, resource, node);
-    return { resource, cause, remedy: `Run "${command}"`, when: `after "${command}"` };
+    return { resource, node, cause, remedy: `Run "${command}"`, when: `after "${command}"` };
   });
 }
 

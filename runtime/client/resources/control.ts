@@ -2,8 +2,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { findStatus } from "../../model/edits/move.ts";
-import { type EditResult, findAnyNode, findResource } from "../../model/edits/plan.ts";
+import { activeNodes, findStatus } from "../../model/edits/move.ts";
+import { type EditResult, findAnyNode, findResource, withCautions } from "../../model/edits/plan.ts";
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
@@ -14,6 +14,7 @@ import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import { Change } from "../change/change.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
+import type { RollingRestart } from "./rolling-restart.ts";
 import { isActive } from "./state.ts";
 
 export function startResources(session: Session, selector: Selector): Change {
@@ -38,7 +39,7 @@ function setTargetRole(
   });
 }
 
-/** Restarts resources where they run, with all that depends on them. */
+/** Restarts resources where they run, with all that depends on them. If the selector names a node, only the instances there restart. */
 export async function restartResources(
   session: Session,
   selector: Selector,
@@ -54,13 +55,36 @@ export async function restartResources(
   // A stopped resource is an error only if it was named.
   const ids = resolveSelector(cib, selector).filter((id) => toSelection(selector).ids.includes(id) || runs(id));
   if (ids.length === 0) throw refused("stopped", "None of these resources runs. Nothing was restarted.");
+
+  const { node: nodeName } = toSelection(selector);
+  const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
   // The scheduler is large.
   const { checkRestart } = await import("./restart-check.ts");
   return new Change(session, {
-    edit: (now) => editEach(now, { ids }, (one, id) => restartEdits(one, id, moment)),
-    check: checkRestart(ids, ignoreFailedReload),
+    edit: (now) => editEach(now, { ids }, (one, id) => restartWithCaution(one, id, moment, node)),
+    check: checkRestart(ids, ignoreFailedReload, node),
     goal: () => ({ kind: "restarted", resources: ids }),
   });
+}
+
+function restartWithCaution(cib: Element, id: string, moment: string, node: string | undefined): EditResult {
+  const result = restartEdits(cib, id, moment, node);
+  if (node === undefined || "refused" in result) return result;
+
+  const primaries = activeNodes(findStatus(clusterStatus(cib).resources, id), true);
+  const caution = `${node} is the primary of "${id}", which has none until ${node} is back or another instance is promoted. A rolling restart switches over first.`;
+  return primaries.length > 0 && primaries.every((one) => one === node) ? withCautions(result, [caution]) : result;
+}
+
+/** Restarts the instances of a clone one at a time: the replicas first, and the primary after a switchover. */
+export async function rollingRestart(
+  session: Session,
+  id: string,
+  { ignoreFailedReload = false } = {},
+): Promise<RollingRestart> {
+  // The scheduler is large.
+  const { createRollingRestart } = await import("./rolling-restart.ts");
+  return createRollingRestart(session, id, ignoreFailedReload);
 }
 
 /** The cluster neither starts nor stops an unmanaged resource. */

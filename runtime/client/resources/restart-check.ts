@@ -10,36 +10,46 @@ import type { Check } from "../change/change.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
-export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean): Check {
+type IsMeant = (instance: { readonly node: string }) => boolean;
+
+/** `node`: only the instances there are restarted. */
+export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean, node?: string): Check {
+  const isMeant: IsMeant = (instance) => node === undefined || instance.node === node;
   return async (now, next) => {
     const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
-    refuseDeferred(now, after, ids);
-    if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id);
+    refuseDeferred(now, after, ids, isMeant);
+    if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id, isMeant);
     return [];
   };
 }
 
-function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): void {
+function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], isMeant: IsMeant): void {
   const related = new Related(now);
   const sets = new Set(ids.map((id) => related.setOf(id)));
   const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
   const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
     refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
-  const own = unmanaged.find(({ resource }) => ids.includes(resource));
+  const own = unmanaged.filter(isMeant).find(({ resource }) => ids.includes(resource));
   if (own !== undefined) throw refusal(own);
   if (unmanaged.length === 0) return;
   for (const id of ids) {
     const stops = after.planned(id).actions.filter(({ operation }) => operation === "stop");
-    if (after.running(id).every(({ node }) => stops.some((stop) => stop.node === node))) continue;
+    if (
+      after
+        .running(id)
+        .filter(isMeant)
+        .every(({ node }) => stops.some((stop) => stop.node === node))
+    )
+      continue;
     const blocker = unmanaged.find(({ resource }) => related.setOf(resource) === related.setOf(id));
     if (blocker !== undefined) throw refusal(blocker, `${id} cannot stop before ${blocker.resource}, and `);
   }
 }
 
 /** A configuration that failed to reload usually fails to start, too. */
-function refuseFailedReload(after: Snapshot, id: string): void {
-  const nodes = after.running(id).filter(hasFailedReload);
+function refuseFailedReload(after: Snapshot, id: string, isMeant: IsMeant): void {
+  const nodes = after.running(id).filter(isMeant).filter(hasFailedReload);
   if (nodes.length === 0) return;
   const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });

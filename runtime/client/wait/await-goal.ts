@@ -11,7 +11,7 @@ import { Snapshot } from "./snapshot.ts";
 import { type Result, Verdict } from "./verdict.ts";
 
 /** Ends the wait of an unattended script. The cluster goes on, and the error says that the result is unknown. */
-const WAIT_TIMEOUT_MS = 10 * 60_000;
+export const WAIT_TIMEOUT_MS = 10 * 60_000;
 const THROTTLE_MS = 250;
 
 /**

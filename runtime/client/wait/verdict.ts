@@ -271,7 +271,7 @@ export function isWork({ operation, attributes }: GraphAction): boolean {
   return WORK.has(operation) || (operation === "monitor" && Number(attributes["CRM_meta_start_delay"] ?? 0) === 0);
 }
 
-function hasWork(now: Snapshot, id: string): boolean {
+export function hasWork(now: Snapshot, id: string): boolean {
   return now.activities(id).some(({ pending, unclean }) => pending && !unclean) || now.planned(id).actions.some(isWork);
 }
 

@@ -6,6 +6,7 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import { CONSTRAINTS, configSection } from "../cib/sections.ts";
+import { handoverId } from "../handover.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
@@ -26,6 +27,7 @@ function ownConstraints(cib: Element, id: string): readonly Element[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location").filter((location) => {
     const own = location.attributes["id"] ?? "";
+    if (own === handoverId(id)) return true;
     return own === `cli-prefer-${id}` || (own.startsWith(`cli-ban-${id}-on-`) && location.attributes["rsc"] === id);
   });
 }
@@ -160,7 +162,7 @@ export function findStatus(resources: readonly ResourceStatus[], id: string): Re
   return undefined;
 }
 
-function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): string[] {
+export function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): string[] {
   if (resource === undefined) return [];
   const own = resource.activities.filter((activity) =>
     promoted ? activity.role === "Promoted" : activity.role !== "Stopped",

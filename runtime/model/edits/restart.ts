@@ -15,8 +15,8 @@ export const RESTART_REQUESTED = "restart-asked";
 /** The meta attribute with the time of the last restart request. The scheduler ignores it. */
 const RESTARTED = "systole-restarted";
 
-/** `moment`: the current time, as text. */
-export function restartEdits(cib: Element, id: string, moment: string): EditResult {
+/** `moment`: the current time, as text. `node` limits the restart to what runs there. */
+export function restartEdits(cib: Element, id: string, moment: string, node?: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
   const ids = new Set(primitivesIn(place.element).map(({ attributes }) => attributes["id"] ?? ""));
@@ -25,6 +25,7 @@ export function restartEdits(cib: Element, id: string, moment: string): EditResu
     const lrm = childNamed(state, "lrm");
     const list = childNamed(lrm, "lrm_resources");
     if (lrm === undefined || list === undefined) continue;
+    if (node !== undefined && state.attributes["uname"] !== node) continue;
     for (const resource of list.children) {
       if (!ids.has(baseId(resource.attributes["id"] ?? "")) || !hasStarted(resource)) continue;
       const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
@@ -34,13 +35,22 @@ export function restartEdits(cib: Element, id: string, moment: string): EditResu
       }
     }
   }
+
+  const where = node === undefined ? "" : ` on ${node}`;
   if (edits.length > 0) {
-    return plan([...edits, ...setOption(cib, metaTarget(place), RESTARTED, moment)], `"${id}" will be restarted.`);
+    const stamp = setOption(cib, metaTarget(place), RESTARTED, moment);
+    return plan([...edits, ...stamp], `"${id}" will be restarted${where}.`);
   }
   return {
-    refused: `"${id}" does not run, so it cannot be restarted. "systole resource why ${id}" says why.`,
+    refused: `"${id}" does not run${where}, so it cannot be restarted. "systole resource why ${id}" says why.`,
     code: "stopped",
   };
+}
+
+/** The times of the last restart requests for a resource and its members. Every request changes them. */
+export function restartRequests({ name, attributes, children }: Element): string[] {
+  if (name === "nvpair") return attributes["name"] === RESTARTED ? [attributes["value"] ?? ""] : [];
+  return children.flatMap(restartRequests);
 }
 
 /** True while a requested restart has not begun. */

@@ -8,6 +8,7 @@ import { momentAt } from "../cib/moment.ts";
 import { isResource } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
+import { handoverId } from "../handover.ts";
 import { HOLD, holdOf } from "../records/cluster-stop.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
 import type { RuleInput } from "../values/rule.ts";
@@ -95,17 +96,20 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Overr
   return [{ kind: "maintenance", text, command, ...source }];
 }
 
-/** Constraints from `resource move`, Systole's or Pacemaker's. */
+/** Constraints from `resource move`, Systole's or Pacemaker's, and that of a rolling restart. */
 function moveLeftover(location: Element, epochMs: number): Override[] {
   const { id = "", rsc } = location.attributes;
   const kept = id.startsWith("cli-prefer-") ? "on" : id.startsWith("cli-ban-") ? "off" : undefined;
-  if (kept === undefined || rsc === undefined) return [];
+  if (rsc === undefined || (kept === undefined && id !== handoverId(rsc))) return [];
   const rule = childNamed(location, "rule");
   const node = location.attributes["node"] ?? childNamed(rule, "expression")?.attributes["value"];
   const end = childNamed(rule, "date_expression")?.attributes["end"];
   const endEpochSeconds = end === undefined ? undefined : parseInstant(end);
   if (endEpochSeconds !== undefined && endEpochSeconds * 1000 <= epochMs) return [];
   const until = end === undefined ? "" : ` until ${end}`;
-  const text = `${rsc} is kept ${kept} ${node ?? "a node"} by a move${until}`;
+  const text =
+    kept === undefined
+      ? `${rsc} prefers another primary than ${node} for a rolling restart${until}`
+      : `${rsc} is kept ${kept} ${node ?? "a node"} by a move${until}`;
   return [{ kind: "move", text, command: commandLine("resource", "clear", rsc), element: id }];
 }

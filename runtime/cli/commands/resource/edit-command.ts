@@ -8,7 +8,8 @@ import { collect } from "../../pairs.ts";
 import { withSelectionFlags } from "../../selection.ts";
 import type { ChangeOptions } from "../../session.ts";
 import type { CreateFlags, DeleteFlags, GroupFlags, UpdateFlags } from "./edit.ts";
-import type { ManyFlags, RestartFlags } from "./handlers.ts";
+import type { ManyFlags } from "./handlers.ts";
+import type { RestartFlags } from "./restart.ts";
 
 const handlers = () => import("./edit.ts");
 const control = () => import("./handlers.ts");
@@ -86,12 +87,16 @@ export function editVerbs(io: CliIo): Command[] {
       planVerb("restart", "stop and start resources where they run, with all that depends on them", [
         "systole resource restart web",
         "systole resource restart --type nginx",
+        "systole resource restart db --node n2",
+        "systole resource restart db --rolling",
       ]),
+      "only what runs on this node; of a clone, only that instance",
     )
+      .option("--rolling", "a clone, one instance at a time: the replicas first, the primary after a switchover")
       .option("--ignore-failed-reload", "restart although its last reload has failed")
       .option("--no-wait", "do not wait until it runs again")
       .action(async (ids: readonly string[], options: RestartFlags) =>
-        (await control()).restartResources(io, options, ids),
+        (await import("./restart.ts")).restartResources(io, options, ids),
       ),
     withSelectionFlags(
       planVerb("unmanage", "leave resources as they are: the cluster neither starts nor stops them", [

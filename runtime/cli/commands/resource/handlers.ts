@@ -28,18 +28,6 @@ export async function stopResources(io: CliIo, options: ManyFlags, ids: readonly
   await runChange(io, options, (session) => control.stopResources(session, selection));
 }
 
-export interface RestartFlags extends ManyFlags {
-  readonly ignoreFailedReload?: true;
-}
-
-export async function restartResources(io: CliIo, options: RestartFlags, ids: readonly string[]): Promise<void> {
-  const selection = selectionOf(ids, options);
-  await runChange(io, options, (session) => control.restartResources(session, selection, options), {
-    lines: ({ summary }) => [summary],
-    settledKey: "runs",
-  });
-}
-
 export async function manageResources(io: CliIo, options: ManyFlags, ids: readonly string[], managed: boolean) {
   const selection = selectionOf(ids, options);
   await runChange(io, options, (session) => control.setManaged(session, selection, managed));

@@ -1,0 +1,65 @@
+// Handler of `resource restart`: of whole resources, of the instances on one node, or rolling.
+
+import * as control from "../../../client/resources/control.ts";
+import type { RollingPreview } from "../../../client/resources/rolling-restart.ts";
+import { given } from "../../../kernel/objects.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import type { CliIo } from "../../io.ts";
+import { applyOptions, runChange, warnOfVeto, withVetoHint } from "../../run-change.ts";
+import { selectionOf } from "../../selection.ts";
+import { printResult, withClient } from "../../session.ts";
+import type { ManyFlags } from "./handlers.ts";
+
+export interface RestartFlags extends ManyFlags {
+  readonly ignoreFailedReload?: true;
+  readonly rolling?: true;
+}
+
+export async function restartResources(io: CliIo, flags: RestartFlags, ids: readonly string[]): Promise<void> {
+  if (flags.rolling) return await restartRolling(io, flags, onlyId(flags, ids));
+
+  const selection = selectionOf(ids, flags);
+  await runChange(io, flags, (session) => control.restartResources(session, selection, flags), {
+    lines: ({ summary, notes }) => [summary, ...notes],
+    settledKey: "runs",
+  });
+}
+
+function onlyId({ all, node, type, tag, wait }: RestartFlags, [id, ...others]: readonly string[]): string {
+  if (id === undefined || others.length > 0 || (all ?? node ?? type ?? tag) !== undefined)
+    throw new SystoleError(
+      "usage",
+      "--rolling takes one resource, and no --all, --node, --type or --tag. Nothing was changed.",
+    );
+  if (wait === false)
+    throw new SystoleError(
+      "usage",
+      "--rolling waits for each instance, so it excludes --no-wait. Nothing was changed.",
+    );
+  return id;
+}
+
+function restartRolling(io: CliIo, flags: RestartFlags, id: string): Promise<void> {
+  return withClient(io, flags, async (session) => {
+    const restart = await control.rollingRestart(session, id, given({ ignoreFailedReload: flags.ignoreFailedReload }));
+
+    if (flags.plan) {
+      const { steps, veto } = await restart.preview(applyOptions(io, flags));
+      warnOfVeto(io, flags, veto);
+      return printResult(io, flags, { changed: false, steps }, "Nothing was changed (--plan).", await stepLines(steps));
+    }
+
+    const result = await withVetoHint(flags, restart.apply(applyOptions(io, flags)));
+    printResult(io, flags, { changed: true, ...result }, result.summary);
+  });
+}
+
+async function stepLines(steps: RollingPreview["steps"]): Promise<string[]> {
+  const { plannedLines } = await import("../../../compat/simulate/report.ts");
+  return steps.flatMap(({ kind, node, target, actions }, index) => [
+    kind === "restart"
+      ? `${index + 1}. Restart on ${node}, and wait until it is healthy:`
+      : `${index + 1}. Switch over from ${node} to ${target}:`,
+    ...plannedLines(actions),
+  ]);
+}

@@ -1,0 +1,152 @@
+// The steps of a rolling restart: their order, their edits, and the state that each one needs. No I/O.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
+import { restartEdits } from "../../model/edits/restart.ts";
+import { handoverConstraint } from "../../model/handover.ts";
+import type { Activity } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { isRunning, Snapshot } from "../wait/snapshot.ts";
+import { hasWork } from "../wait/verdict.ts";
+
+/** Long enough for a switchover and a restart. After that, the primary returns only if the configuration prefers it. */
+const HANDOVER_MS = 10 * 60_000;
+
+/** What a rolling restart works on. */
+export interface Subject {
+  /** The clone, or a resource in it. */
+  readonly id: string;
+  readonly clone: string;
+  /** Where it ran at the beginning. */
+  readonly nodes: readonly string[];
+}
+
+export interface RollingStep {
+  readonly kind: "restart" | "switchover";
+  /** Where the instance restarts, or gives up the promoted role. */
+  readonly node: string;
+  /** Of a switchover: the node that would be promoted. */
+  readonly target?: string;
+}
+
+/** Why the next step cannot begin. */
+export interface Obstacle {
+  readonly text: string;
+  /** Waiting does not help. */
+  readonly isFinal: boolean;
+}
+
+export function snapshotOf(cib: Element): Snapshot {
+  return new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now(), zoneMinutes: localZone }));
+}
+
+export function subjectOf(now: Snapshot, name: string): Subject {
+  const { element, parents } = orThrow(findResource(now.cib, name));
+  const id = element.attributes["id"] ?? name;
+  const top = parents[0] ?? element;
+  const plain = `"systole resource restart ${id}" restarts it with an interruption.`;
+  if (top.name !== "clone" && top.name !== "master")
+    throw refused("no-clone", `Not restarted: a rolling restart needs a clone, and "${id}" is none. ${plain}`);
+
+  const running = now.partsOf([id]).flatMap((part) => now.running(part));
+  const nodes = [...new Set(running.map(({ node }) => node))].sort();
+  if (nodes.length === 0)
+    throw refused("stopped", `Not restarted: "${id}" does not run. "systole resource why ${id}" says why.`);
+  if (nodes.length === 1)
+    throw refused("stopped", `Not restarted: "${id}" runs only on ${nodes[0]}, so no instance can take over. ${plain}`);
+
+  return { id, clone: top.attributes["id"] ?? id, nodes };
+}
+
+function activitiesOn(now: Snapshot, resource: string, node: string): Activity[] {
+  return now.partsOf([resource]).flatMap((part) => now.activities(part).filter((one) => one.node === node));
+}
+
+function isPromotedOn(now: Snapshot, { clone }: Subject, node: string): boolean {
+  return activitiesOn(now, clone, node).some(({ role }) => role === "Promoted");
+}
+
+function degradationOn(now: Snapshot, { clone }: Subject, node: string): string | undefined {
+  return activitiesOn(now, clone, node).find(({ degraded }) => degraded !== undefined)?.degraded;
+}
+
+/** Undefined when all are restarted. Degraded replicas come first, so that no healthy one stops while they are of no use. */
+export function nextStep(now: Snapshot, subject: Subject, restarted: readonly string[]): RollingStep | undefined {
+  const left = subject.nodes.filter((node) => !restarted.includes(node));
+  const replicas = left.filter((node) => !isPromotedOn(now, subject, node));
+
+  const node = replicas.find((one) => degradationOn(now, subject, one) !== undefined) ?? replicas[0] ?? left[0];
+  return node === undefined ? undefined : stepOn(now, subject, node);
+}
+
+/** A primary restarts in place only if all instances are promoted. */
+export function stepOn(now: Snapshot, subject: Subject, node: string): RollingStep {
+  const isReplica = (one: string): boolean => !isPromotedOn(now, subject, one);
+  return { kind: isReplica(node) || !subject.nodes.some(isReplica) ? "restart" : "switchover", node };
+}
+
+/** Every instance must run, and those that were restarted must not be degraded. */
+export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly string[]): Obstacle | undefined {
+  const { id, clone, nodes } = subject;
+  if (now.partsOf([clone]).some((part) => hasWork(now, part)))
+    return { text: `The cluster is working on "${clone}".`, isFinal: false };
+
+  const isDown = (node: string): boolean =>
+    !activitiesOn(now, id, node).some(isRunning) || activitiesOn(now, clone, node).some(({ failed }) => failed);
+  const down = nodes.find(isDown);
+  if (down !== undefined)
+    return { text: `"${id}" does not run on ${down}. "systole resource why ${id}" says why.`, isFinal: true };
+
+  // A primary is degraded because of its replicas, which tell more.
+  for (const node of restarted.toReversed()) {
+    const reason = degradationOn(now, subject, node);
+    if (reason !== undefined) return { text: `"${id}" is degraded on ${node}. ${reason}`.trim(), isFinal: false };
+  }
+  return undefined;
+}
+
+export interface PreparedStep {
+  readonly step: RollingStep;
+  readonly edit: EditPlan;
+  /** With the edits, before the cluster has acted on them. */
+  readonly after: Snapshot;
+}
+
+/** @throws SystoleError if the scheduler would not carry the step out, or would stop another instance with it */
+export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep): PreparedStep {
+  const { id, clone } = subject;
+  const { kind, node } = step;
+  const edit =
+    kind === "restart"
+      ? orThrow(restartEdits(now.cib, id, new Date().toISOString(), node))
+      : switchoverEdits(now, clone, node);
+  const edited = applyEdits(now.cib, edit.edits);
+  if (!edited.ok) throw refused(edited.code, edited.reason);
+
+  const after = snapshotOf(edited.cib);
+  const actions = after.partsOf([clone]).flatMap((part) => after.planned(part).actions);
+  const nodesOf = (operation: string) => actions.flatMap((one) => (one.operation === operation && one.node) || []);
+
+  const bystander = [...nodesOf("stop"), ...nodesOf("demote")].find((one) => one !== node);
+  if (bystander !== undefined) {
+    const text = `"${id}" cannot restart on ${node} alone: the configuration would interrupt it on ${bystander} too. "systole resource restart ${id} --node ${node} --plan" shows why.`;
+    throw refused("needed", text);
+  }
+  if (kind === "restart") return { step, edit, after };
+
+  const target = nodesOf("promote").find((one) => one !== node);
+  if (target === undefined) {
+    const text = `"${id}" cannot switch over from ${node}: no other instance may be promoted, or a constraint keeps the primary there. "systole resource why ${id}" says which. "systole resource clear" ends an earlier move.`;
+    throw refused("not-promotable", text);
+  }
+  return { step: { ...step, target }, edit, after };
+}
+
+function switchoverEdits({ cib, status }: Snapshot, clone: string, node: string): EditPlan {
+  const until = new Date(Date.now() + HANDOVER_MS).toISOString().replace(/\.\d+Z$/, "Z");
+  const constraint = handoverConstraint(orThrow(findResource(cib, clone)).element, node, status.nodes, until);
+  return plan([putConstraint(constraint)], `"${clone}" will switch over from ${node}, for a rolling restart.`);
+}
