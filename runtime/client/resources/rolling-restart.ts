@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { restartEdits, restartRequests } from "../../model/edits/restart.ts";
-import { endHandoverEdits } from "../../model/handover.ts";
+import { endHandoverEdits } from "../../model/records/handover.ts";
 import { errorText, orThrow, refused, SystoleError } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
 import { Change } from "../change/change.ts";

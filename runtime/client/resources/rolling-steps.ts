@@ -4,7 +4,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
-import { handoverConstraint } from "../../model/handover.ts";
+import { handoverConstraint } from "../../model/records/handover.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";

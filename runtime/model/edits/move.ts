@@ -6,7 +6,7 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import { CONSTRAINTS, configSection } from "../cib/sections.ts";
-import { handoverId } from "../handover.ts";
+import { handoverId } from "../records/handover.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";

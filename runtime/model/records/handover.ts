@@ -2,11 +2,11 @@
 //
 // Its command may die before it deletes it. So it is no ban, but a preference for the other nodes, and it expires.
 
-import { type Element, element } from "../kernel/cib/element.ts";
-import { baseId, primitiveIds } from "./cib/resources.ts";
-import { CONSTRAINTS, configSection } from "./cib/sections.ts";
-import { type EditPlan, plan, stepTo } from "./edits/plan.ts";
-import type { NodeStatus } from "./status/schema.ts";
+import { type Element, element } from "../../kernel/cib/element.ts";
+import { baseId, primitiveIds } from "../cib/resources.ts";
+import { CONSTRAINTS, configSection } from "../cib/sections.ts";
+import { type EditPlan, plan, stepTo } from "../edits/plan.ts";
+import type { NodeStatus } from "../status/schema.ts";
 
 /** Finite, so that the agent's scores still rank the other instances, and `resource move` outweighs it. */
 const PREFERENCE = "500000";
