@@ -64,7 +64,10 @@ export interface DaemonStop {
    * such as PostgreSQL. Remaining processes get the signal after the leader exits.
    */
   readonly to?: "group" | "leader";
-  /** Grace period before SIGKILL. Default 5,000; 0 kills at once. */
+  /**
+   * Grace period before SIGKILL; 0 kills at once. Without it: 5,000, renewed for as long as the daemon visibly saves data. Either ends at 80% of the call's
+   * remaining time.
+   */
   readonly graceMs?: number;
 }
 

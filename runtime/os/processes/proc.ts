@@ -3,7 +3,7 @@
 //
 // Reads are synchronous: they take microseconds, less than a trip through the thread pool. The files that can block are read by memory-files.ts.
 
-import { closeSync, openSync, readdirSync, readSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 
 /** From /proc/PID/stat. */
@@ -91,4 +91,22 @@ export function threadsOf(pid: number | "self"): number[] {
 /** The children of one thread. Those of the main thread include adopted orphans. Undefined if it is gone, or the kernel does not list children. */
 export function childrenOf(pid: number, thread = pid): number[] | undefined {
   return procText(`${pid}/task/${thread}/children`)?.split(" ").filter(Boolean).map(Number);
+}
+
+/** Open file descriptors; none if the process is gone or may not be inspected. */
+export function descriptorsOf(pid: number): number[] {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).map(Number);
+  } catch {
+    return [];
+  }
+}
+
+/** The target of a link; undefined if it is unreadable. */
+export function procLink(path: string): string | undefined {
+  try {
+    return readlinkSync(`/proc/${path}`);
+  } catch {
+    return undefined;
+  }
 }

@@ -198,7 +198,7 @@ function checkScore(score: number | undefined): number | null {
 }
 
 function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
-  const { grants } = parts;
+  const { grants, log } = parts;
   const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact, parts.forResource);
   return {
     start: guard(async (program, args = [], options = {}) => {
@@ -211,7 +211,9 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
     }),
     adopt: guard(() => daemon.adopt()),
     signal: guard((signal) => daemon.signal(signal)),
-    stop: guard((options = {}) => daemon.stop(capGracePeriod(withSignal(options, parts.log), endsMs))),
+    stop: guard((options = {}) =>
+      daemon.stop(withSignal(options, log), endsMs === undefined ? undefined : { endsMs, log }),
+    ),
   };
 }
 
@@ -222,18 +224,6 @@ function withSignal(options: DaemonStop, log: Log): DaemonStop {
   if (signal === undefined)
     log.warn(`${options.signal} is not a signal that stops a program; SIGTERM is sent instead.`);
   return { ...options, signal: signal ?? "SIGTERM" };
-}
-
-/** The default that sdk/context.ts documents. */
-const DEFAULT_GRACE_MS = 5_000;
-/** Share of the call's time that is reserved for killing a daemon and confirming its exit. */
-const KILL_SHARE = 0.2;
-
-/** Caps the grace period so that SIGKILL comes before the deadline. Otherwise the node would be fenced for a service that one signal could stop. */
-function capGracePeriod(options: DaemonStop, endsMs: number | undefined): DaemonStop {
-  if (endsMs === undefined) return options;
-  const maxMs = Math.max(0, Math.floor((endsMs - performance.now()) * (1 - KILL_SHARE)));
-  return { ...options, graceMs: Math.min(options.graceMs ?? DEFAULT_GRACE_MS, maxMs) };
 }
 
 /** `ctx.processes`. Only processes that this call has found by a granted marker can be killed. */

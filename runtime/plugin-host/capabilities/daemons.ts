@@ -38,12 +38,11 @@ import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { closeOutput, lastOutput, OutputGuard } from "./daemon-output.ts";
+import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 import { expireOutput, managedOutput, prepareOutput } from "./output-directory.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
-/** The SDK's documented default of `graceMs`. */
-const DEFAULT_GRACE_MS = 5_000;
 /** Cap of the backoff with which a stopping daemon is polled. */
 const MAX_POLL_MS = 20;
 
@@ -79,9 +78,13 @@ interface StartCall {
   readonly forResource: string | undefined;
 }
 
+export interface HostDaemon extends Daemon {
+  stop(options?: DaemonStop, call?: StopCall): Promise<void>;
+}
+
 export interface Daemons {
   /** `lifetime`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
-  of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): Daemon;
+  of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): HostDaemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   stopAll(signal: AbortSignal): Promise<void>;
@@ -250,16 +253,24 @@ function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], si
   }
 }
 
-async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: AbortSignal): Promise<void> {
+async function stopDaemon(
+  record: DaemonRecord,
+  options: DaemonStop,
+  abort: AbortSignal,
+  call: StopCall | undefined,
+): Promise<void> {
   // The leader is checked once per round: it may end between two checks, and its children would then be missed.
   const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
     lives(record.identity)
       ? { leaderLives: true, left: [] }
       : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
-  const graceMs = options.graceMs ?? DEFAULT_GRACE_MS;
   const signal = readSignal(options.signal ?? "SIGTERM");
-  const startedMs = performance.now();
-  let killing = graceMs === 0;
+  const isGraceOver = await beginGracePeriod(
+    options.graceMs,
+    lives(record.identity) ? [record.identity.pid] : [],
+    call,
+  );
+  let killing = options.graceMs === 0;
   // Once the leader has exited, its descendants get the signal.
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
   if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
@@ -271,7 +282,8 @@ async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: Abor
       toLeader = false;
       signalDaemon(record, left, signal);
     }
-    if (!killing && performance.now() - startedMs < graceMs) continue;
+    const pids = (leaderLives ? [record.identity] : left).map(({ pid }) => pid);
+    if (!killing && !(await isGraceOver(pids))) continue;
     killing = true;
     signalDaemon(record, left, "SIGKILL");
   }
@@ -343,10 +355,10 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     return await launched;
   };
 
-  const stop = async (instance: string, options: DaemonStop, signal: AbortSignal): Promise<void> => {
+  const stop = async (instance: string, options: DaemonStop, signal: AbortSignal, call?: StopCall): Promise<void> => {
     const record = await knownDaemon(states.of(instance));
     if (record === undefined) return;
-    if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal);
+    if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal, call);
     states.of(instance).remove(RECORD_KEY);
     freeMark(record.mark);
     exits.delete(instance);
@@ -359,7 +371,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
         start(program, args, options, { instance, lifetime, redact, forResource }),
       adopt: () => adopt(instance, deps, exits, redact),
       signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
-      stop: (options = {}) => stop(instance, options, lifetime.signal),
+      stop: (options = {}, call = undefined) => stop(instance, options, lifetime.signal, call),
     }),
     has,
     expireOutput: (isConfigured) => expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance)),

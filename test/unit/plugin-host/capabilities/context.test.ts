@@ -3,25 +3,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createContext } from "../../../../runtime/plugin-host/capabilities/context.ts";
+import type { HostDaemon } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { createGrants } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";
 import { readParameters, readUsableParameters } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
-import type { Daemon, DaemonStop } from "../../../../sdk/mod.ts";
+import type { DaemonStop } from "../../../../sdk/mod.ts";
 import { Signal, Type } from "../../../../sdk/mod.ts";
 
-/** The stop options that the daemon gets when the call has this many milliseconds left. */
-async function effectiveStop(
-  options: DaemonStop,
-  leftMs: number | undefined,
-): Promise<{ told: DaemonStop; warnings: string[] }> {
+/** What the daemon's stop gets in a call with this deadline. */
+async function effectiveStop(options: DaemonStop, endsMs: number | undefined) {
+  let deadlineMs: number | undefined;
   let received: DaemonStop = {};
   const warnings: string[] = [];
-  const daemon: Daemon = {
+  const daemon: HostDaemon = {
     start: () => Promise.reject(new Error("not here")),
     adopt: async () => ({ leftBehind: [] }),
     signal: () => Promise.reject(new Error("not here")),
-    async stop(given = {}) {
+    async stop(given = {}, call = undefined) {
+      deadlineMs = call?.endsMs;
       received = given;
     },
   };
@@ -49,10 +49,10 @@ async function effectiveStop(
       onAttribute: quiet,
       onPromotionScore: quiet,
     },
-    { lifetime: new Lifetime(), endsMs: leftMs === undefined ? undefined : performance.now() + leftMs },
+    { lifetime: new Lifetime(), endsMs },
   );
   await context.daemon?.stop(options);
-  return { told: received, warnings };
+  return { told: received, warnings, deadlineMs };
 }
 
 test("a signal has several spellings; an invalid one still stops the service", async () => {
@@ -63,16 +63,8 @@ test("a signal has several spellings; an invalid one still stops the service", a
   assert.match(warnings.join(), /SIGNOTHING is not a signal that stops a program; SIGTERM is sent instead/);
 });
 
-test("whatever its grace period, a service is killed before its stop times out", async () => {
-  const hour = 3_600_000;
-  const graceOf = async (graceMs: number | undefined, leftMs?: number): Promise<number> =>
-    (await effectiveStop(graceMs === undefined ? {} : { graceMs }, leftMs)).told.graceMs ?? -1;
-  const capped = await graceOf(hour, hour);
-  assert.ok(capped <= 0.8 * hour && capped > 0.7 * hour, `${capped}`);
-  assert.equal(await graceOf(1_000, hour), 1_000);
-  assert.equal(await graceOf(undefined, hour), 5_000, "as without any wish");
-  assert.equal(await graceOf(hour, 0), 0);
-  assert.equal(await graceOf(hour), hour, "nobody knows how long the call has");
+test("the stop of a daemon knows the call's deadline, which bounds its grace period", async () => {
+  assert.equal((await effectiveStop({}, 1_234)).deadlineMs, 1_234);
 });
 
 test("a signal parameter is accepted in every spelling, and an invalid one is refused before anything starts", () => {
