@@ -3,9 +3,11 @@
 // Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
 
 import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
-import type { Connection } from "./shared/redis/client.ts";
+import { cpuTicks, monitorBusy, recordUnblocked } from "./shared/redis/busy.ts";
+import { type Connection, errorCode, isNotListening, Unavailable } from "./shared/redis/client.ts";
 import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
+import { isInPhase, recordPhase } from "./shared/redis/phase.ts";
 import { currentPosition } from "./shared/redis/position.ts";
 import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
@@ -21,6 +23,15 @@ const POLL_MS = 20;
 const RETRY_MS = 500;
 /** How long a start waits for the data to load. A longer load continues under the monitor. */
 const SHORT_LOAD_MS = 5_000;
+/** Time that a monitor reserves for reporting a server that has not answered: at most this long, and at most this share of its timeout. */
+const REPORTING_MS = 3_000;
+const REPORTING_SHARE = 0.15;
+/** A server that takes longer to log the agent in and describe itself is degraded. */
+const SLOW_MS = 2_000;
+/** A server that is silent for this long at a stop gets no time to wait for its replicas. */
+const PING_TIMEOUT_MS = 2_000;
+/** For a call without a deadline. */
+const DAY_MS = 86_400_000;
 
 async function isAlive({ daemon }: Ctx): Promise<boolean> {
   return (await daemon.adopt()).identity !== undefined;
@@ -36,13 +47,13 @@ async function untilResponding(ctx: Ctx): Promise<void> {
       const { identity, ended } = await ctx.daemon.adopt();
       if (identity === undefined)
         throw new AgentError("generic", `${ended ?? "Redis ended"}. ${await lastWarnings(ctx)}`.trim());
-      if (waitedMs >= SHORT_LOAD_MS && !/ECONNREFUSED/.test(String(error))) throw error;
+      if (waitedMs >= SHORT_LOAD_MS && !isNotListening(error)) throw error;
       return false;
     }
   });
 }
 
-async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
+async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<"promoted" | ResourceReport> {
   if (reading.isPrimary) {
     if ((await ctx.schedule.intervalMs()) > 0) return await monitorPrimary(ctx, redis, reading);
     await recordProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
@@ -54,6 +65,27 @@ async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promi
   return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
 }
 
+async function monitorServer(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+  const reserveMs = Math.min(REPORTING_MS, ctx.remainingMs() * REPORTING_SHARE);
+  const beganMs = performance.now();
+  const check = async (redis: Connection): Promise<ResourceState | ResourceReport> => {
+    const reading = await read(redis);
+    const tookMs = performance.now() - beganMs;
+    await recordPhase(ctx, reading.isPrimary ? "primary" : reading.loadedPercent === undefined ? "replica" : "loading");
+    await recordUnblocked(ctx);
+
+    const state = reading.isPrimary ? "promoted" : "running";
+    const report = await monitorRole(ctx, redis, reading).catch(async (error: unknown): Promise<ResourceReport> => {
+      if (!(error instanceof NotCommitted)) throw error;
+      await ctx.schedule.recheck(RETRY_MS);
+      return { state, degraded: error.message };
+    });
+    if (tookMs < SLOW_MS || typeof report === "string") return report;
+    return { degraded: "Redis answers slowly. Look for long commands with SLOWLOG GET.", ...report };
+  };
+  return await withServer(ctx, check, () => ctx.remainingMs() - reserveMs);
+}
+
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   if (identity === undefined) {
@@ -61,16 +93,29 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
     const pid = await strayServer(ctx);
     return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
   }
-  return await withServer(ctx, async (redis) => {
-    const reading = await read(redis);
-    try {
-      return await monitorRole(ctx, redis, reading);
-    } catch (error) {
-      if (!(error instanceof NotCommitted)) throw error;
-      await ctx.schedule.recheck(RETRY_MS);
-      return { state: reading.isPrimary ? "promoted" : "running", degraded: error.message };
-    }
-  });
+
+  const ticksBefore = await cpuTicks(ctx, identity.pid);
+  try {
+    return await monitorServer(ctx);
+  } catch (error) {
+    // An exit breaks the connection too.
+    if (!(error instanceof Unavailable) || !(await isAlive(ctx))) throw error;
+    return await monitorBusy(ctx, error, (await cpuTicks(ctx, identity.pid)) - ticksBefore);
+  }
+}
+
+/** Without a grace period, the host waits while the server saves. A primary that could not be demoted first waits for its replicas, which nothing shows. */
+async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
+  if (ctx.params.killAfter !== undefined) return { graceMs: ctx.params.killAfter };
+  if (!(await isInPhase(ctx, "primary").catch(() => false))) return {};
+
+  const allMs = Math.floor(Math.min(ctx.remainingMs(), DAY_MS));
+  const timeLeftMs = () => ctx.remainingMs() - allMs + PING_TIMEOUT_MS;
+  const answers = await withServer(ctx, (redis) => redis.attempt("PING"), timeLeftMs).then(
+    (reply) => errorCode(reply) !== "BUSY",
+    (error: unknown) => error instanceof Unavailable && (error.kind === "login" || error.kind === "refused"),
+  );
+  return answers ? { graceMs: allMs } : {};
 }
 
 export default defineResourceAgent({
@@ -79,24 +124,28 @@ export default defineResourceAgent({
   parameters,
   permissions,
   cloneMeta: { notify: "true" },
-  timeouts: { monitor: "20s", start: "120s", stop: "60s", promote: "30s", demote: "30s", notify: "20s" },
+  timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
   monitor,
   async start(ctx) {
     if (!(await isAlive(ctx))) {
       await refuseHeldPort(ctx);
       // A long load fails after the start has returned.
-      await setDamagedDataAside(ctx, await lastWarnings(ctx));
+      if (await isInPhase(ctx, "unloadable")) await setDamagedDataAside(ctx);
+      await recordUnblocked(ctx);
       await launch(ctx);
     }
     await untilResponding(ctx).catch(async (error: unknown) => {
-      if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx, String(error)))) throw error;
+      if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx))) throw error;
       await launch(ctx);
       await untilResponding(ctx);
     });
     await monitor(ctx);
   },
   async stop(ctx) {
-    await ctx.daemon.stop({ to: "leader", graceMs: ctx.params.killAfter });
+    const isRunning = await isAlive(ctx);
+    if (!isRunning && (await isInPhase(ctx, "loading"))) await recordPhase(ctx, "unloadable");
+
+    await ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
     await stopStrayServer(ctx);
     await withdraw(ctx);
   },

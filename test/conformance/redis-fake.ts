@@ -22,6 +22,10 @@ export interface FakeRedis {
   replicas: Record<string, number>;
   /** Commands that it does not know. */
   renamed: readonly string[];
+  /** Its error reply to every command. */
+  refusal: string | undefined;
+  /** What CONFIG GET reads, besides maxmemory. */
+  readonly settings: Record<string, string>;
   /** The accepted commands, except reads and logins. */
   readonly commands: string[];
 }
@@ -61,15 +65,19 @@ function info(redis: FakeRedis): string {
 }
 
 function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): string {
+  if (redis.refusal !== undefined) return `-${redis.refusal}\r\n`;
   if (redis.renamed.includes(name)) return `-ERR unknown command '${name}'\r\n`;
   if (name === "INFO") return bulk(info(redis));
-  if (name === "AUTH") return "+OK\r\n";
+  if (name === "AUTH" || name === "PING") return "+OK\r\n";
   if (redis.isLoading) return "-LOADING Redis is loading the dataset in memory\r\n";
   if (name === "FUNCTION" && words[0] === "LIST") return `*1\r\n*2\r\n${bulk("library_code")}${bulk(redis.library)}`;
   if (name === "FUNCTION" && redis.maxMemory !== "0") return "-OOM command not allowed\r\n";
   if (name === "CONFIG" && words.join() === "GET,maxmemory")
     return `*2\r\n${bulk("maxmemory")}${bulk(redis.maxMemory)}`;
   if (name === "CONFIG" && words[1] === "maxmemory") redis.maxMemory = words[2] ?? "";
+  const [verb, setting = "", value = ""] = words;
+  if (name === "CONFIG" && verb === "GET") return `*2\r\n${bulk(setting)}${bulk(redis.settings[setting] ?? "")}`;
+  if (name === "CONFIG") redis.settings[setting] = value;
   redis.commands.push([name, ...words].join(" "));
   if (name === "FUNCTION") redis.library = words.at(-1) ?? "";
   if (name === "REPLICAOF") {
@@ -95,12 +103,14 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
     library: "",
     replicas: {},
     renamed: [],
+    refusal: undefined,
+    settings: {},
     commands: [],
   };
   let running: unknown;
   const serve = (bytes: Uint8Array): Uint8Array[] => {
     const daemon = world.daemon();
-    if (daemon === undefined) throw new AgentError("generic", "ECONNREFUSED");
+    if (daemon === undefined) throw new AgentError("generic", "ECONNREFUSED", { systemCode: "ECONNREFUSED" });
     if (daemon !== running) Object.assign(redis, { upstream: daemon.args.slice(-2).join(" "), isStreaming: false });
     running = daemon;
     const commands = new TextDecoder().decode(bytes).split(/\*\d+\r\n/);

@@ -1,101 +1,10 @@
 // Promotion and resynchronisation rules of the Redis agent, on two nodes in memory.
 
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { exampleNotification } from "systole/sdk/testing";
-import agent from "../../plugins/agents/redis.ts";
-import type { Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
-import { type FakeRedis, newReplicationId, redisWorld } from "./redis-fake.ts";
-
-const { spec } = agent;
-const PARAMS: Parameters = {
-  configuration: "/etc/redis/redis.conf",
-  port: 6379,
-  user: "redis",
-  program: "redis-server",
-  password: "secret",
-  killAfter: 10_000,
-  maxLag: 20_000,
-  maxLagBytes: 1_000,
-  addresses: ["node1=192.0.2.1", "node2=192.0.2.2"],
-};
-const NOBODY = "127.0.0.1 1";
-
-function twoNodes() {
-  const record = {};
-  const inMaintenance = new Set<string>();
-  const lostAtMs = new Map<string, number>();
-  const params: { takeDataOf?: string } = {};
-  const nodeOf = (node: string) => {
-    const { world, redis } = redisWorld({ node, record, commands: { stat: () => ({ stdout: "0" }) } });
-    const context = () => {
-      const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
-      const nodes = async () => [
-        ...(await ctx.cluster.nodes()).map((one) =>
-          inMaintenance.has(one.name) ? { ...one, maintenance: true as const } : one,
-        ),
-        ...[...lostAtMs].map(([name, timeMs]) => ({ name, online: false, lostAtMs: timeMs })),
-      ];
-      return { ...ctx, cluster: { ...ctx.cluster, nodes } };
-    };
-    const degraded = async (): Promise<string> => {
-      const report = await spec.monitor(context());
-      return (typeof report === "object" && "state" in report && report.degraded) || "";
-    };
-    const isEligible = async (): Promise<boolean> => {
-      await spec.monitor(context());
-      return (world.promotionScores.at(-1) ?? 0) > 0;
-    };
-    /** Restarts from the append-only file: the data stays, and the replication state is lost. */
-    const restart = async (data: Partial<typeof redis> = {}): Promise<void> => {
-      await spec.stop(context());
-      Object.assign(redis, { replicationId: newReplicationId(), offset: 0, replicas: {} }, data);
-      await spec.start(context());
-    };
-    return { node, world, redis, context, degraded, isEligible, restart };
-  };
-  const [one, two] = [nodeOf("node1"), nodeOf("node2")];
-  one.world.others.set(two.node, two.world.attributes);
-  two.world.others.set(one.node, one.world.attributes);
-  const setPrimary = (primary?: string): void => {
-    const instances = [one, two].map(
-      ({ node }) => ({ instance: "resource1", node, role: node === primary ? "promoted" : "running" }) as const,
-    );
-    for (const { world } of [one, two]) world.instances.splice(0, 2, ...instances);
-  };
-  const promote = async ({ node, context }: typeof one): Promise<void> => {
-    await spec.promotion?.promote(context());
-    setPrimary(node);
-  };
-  /** node1 writes up to this offset, and node2 has it all. */
-  const replicate = async (offset: number): Promise<void> => {
-    await spec.monitor(two.context());
-    Object.assign(one.redis, { offset, keys: 5, replicas: { "192.0.2.2": offset } });
-    await spec.monitor(one.context());
-    const { replicationId, library, keys } = one.redis;
-    Object.assign(two.redis, { replicationId, library, keys, offset, isStreaming: true });
-    await spec.monitor(two.context());
-  };
-  const losePrimary = (): void => {
-    setPrimary();
-    two.world.instances.shift();
-    two.world.others.delete(one.node);
-    two.redis.isStreaming = false;
-  };
-  return { one, two, params, inMaintenance, lostAtMs, setPrimary, losePrimary, promote, replicate };
-}
-
-async function replicating(renamed: readonly string[] = []) {
-  const nodes = twoNodes();
-  for (const { redis, context } of [nodes.one, nodes.two]) {
-    redis.renamed = renamed;
-    await spec.start(context());
-  }
-  await nodes.promote(nodes.one);
-  await nodes.replicate(400);
-  await nodes.replicate(500);
-  return nodes;
-}
+import { type FakeRedis, newReplicationId } from "./redis-fake.ts";
+import { NOBODY, PARAMS, replicating, spec, twoNodes, useClock } from "./redis-nodes.ts";
 
 test("at the first start, the server with data wins over an empty one; of two databases, neither does", async () => {
   const { one, two, promote } = twoNodes();
@@ -211,15 +120,6 @@ test("takeDataOf promotes a copy that lacks writes, and counts once", async () =
   await two.restart({ keys: 0, library: "" });
   assert.equal(await two.isEligible(), false);
 });
-
-/** Returns a function that advances the wall clock. */
-function useClock(t: TestContext): (seconds: number) => void {
-  let nowMs = Date.parse("2030-01-01T00:00:00Z");
-  t.mock.method(Date, "now", () => nowMs);
-  return (seconds) => {
-    nowMs += 1_000 * seconds;
-  };
-}
 
 test("an out-of-sync copy reports what it lacks; accepting a loss is advised only when no copy can qualify", async (t) => {
   const pass = useClock(t);
@@ -378,4 +278,62 @@ test("after a manual failover no copy is promoted until an operator chooses", as
   assert.deepEqual([await two.isEligible(), await one.isEligible()], [false, false]);
   await spec.actions?.["accept-loss"]?.run(two.context());
   assert.equal(await two.isEligible(), true);
+});
+
+test("a promotion that loses data is undone, and no replica follows it", async () => {
+  const { one, two, setPrimary } = await replicating();
+  await spec.promotion?.demote(one.context());
+  setPrimary();
+  await spec.monitor(one.context());
+  const { library, offset } = two.redis;
+  Object.defineProperty(two.redis, "library", {
+    get: () => (two.redis.upstream === undefined ? "" : library),
+    set() {},
+  });
+  Object.assign(two.redis, { offset: offset + 1 });
+  await assert.rejects(async () => await spec.promotion?.promote(two.context()), /undone/);
+  assert.equal(two.redis.upstream, NOBODY);
+
+  // Until its demotion, the cluster lists it as promoted.
+  setPrimary(two.node);
+  await spec.monitor(one.context());
+  assert.equal(one.redis.upstream, NOBODY);
+  await assert.rejects(async () => await spec.actions?.["reinit"]?.run(one.context()), /No other node/);
+});
+
+for (const [what, params, configured, expected] of [
+  ["the agent's password", {}, { masterauth: "old" }, [undefined, "secret"]],
+  ["the agent's ACL user", { aclUser: "agent" }, {}, ["agent", "secret"]],
+  ["the configured user", {}, { masteruser: "copy", masterauth: "own" }, ["copy", "own"]],
+  [
+    "the configured password, if the agent is another user",
+    { aclUser: "agent" },
+    { masterauth: "own" },
+    [undefined, "own"],
+  ],
+  [
+    "the parameters for replication",
+    { replicationUser: "r", replicationPassword: "p" },
+    { masteruser: "copy" },
+    ["r", "p"],
+  ],
+] as const) {
+  test(`a replica logs in with ${what}`, async () => {
+    const nodes = twoNodes();
+    Object.assign(nodes.params, params);
+    Object.assign(nodes.two.redis.settings, configured);
+    for (const { context } of [nodes.one, nodes.two]) await spec.start(context());
+    await nodes.promote(nodes.one);
+    await spec.monitor(nodes.two.context());
+    const { masteruser, masterauth } = nodes.two.redis.settings;
+    assert.deepEqual([masteruser, masterauth], expected);
+  });
+}
+
+test("a replica whose link is down gets a changed password", async () => {
+  const { two, params } = await replicating();
+  params.password = "rotated";
+  two.redis.isStreaming = false;
+  await spec.monitor(two.context());
+  assert.equal(two.redis.settings["masterauth"], "rotated");
 });

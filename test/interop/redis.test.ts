@@ -1,6 +1,7 @@
 // Real Redis servers, set up by the recipe of their page, with a client that uses the virtual IP.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
@@ -138,4 +139,40 @@ test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a fo
   assert.equal(await settled(), second);
   await answers("-h 192.0.2.3", "MGET foreign unsaved", /^kept$/);
   await cluster.sh(first, "grep -q foreign /var/lib/redis/dump.rdb.kept-*");
+});
+
+test("with ACL users: a primary that refuses the agent stays, and a slow save completes", {
+  skip,
+}, async (t) => {
+  const cluster = await recipeCluster(t);
+  const users =
+    readFileSync(new URL("../../docs/agents/redis.md", import.meta.url), "utf8").match(/^ +user .*$/gm) ?? [];
+  const settings = ["bind *", "protected-mode no", "unixsocket /run/kv/redis.sock", "repl-diskless-sync-delay 0"];
+  const text = [...settings, ...users, "user admin on >my-password ~* +@all"].join("\n");
+  for (const node of cluster.nodes) await cluster.sh(node, `echo '${text}' >>/etc/redis/redis.conf`);
+  const cli = `${CLI} --user admin`;
+  const { answers, settled } = redisIn(cluster, cli);
+  const n1 = cluster.node("n1");
+  await cluster.sh(
+    n1,
+    `systole resource create kv redis --promotable --monitor 1s --param aclUser=agent --param password=agent-password \
+      --param replicationUser=replica --param replicationPassword=replica-password --param "addresses=n1=192.0.2.1 n2=192.0.2.2 n3=192.0.2.3"
+    systole resource create kv-ip ip-address --param address=192.0.2.10/24 --param device=eth0
+    systole constraint add kv-ip with promoted kv-clone --yes`,
+  );
+  const first = await settled();
+  const pid = async () => /process_id:(\d+)/.exec(await cluster.sh(first, `${cli} INFO server`))?.[1];
+  const before = await pid();
+
+  await cluster.sh(first, `${cli} ACL SETUSER agent off`);
+  await eventually(async () => /WRONGPASS/.test((await cluster.attempt(n1, "systole status")).out), "degraded");
+  await answers(VIRTUAL_IP, "SET during kept", /OK/);
+  await cluster.sh(first, `${cli} ACL SETUSER agent on`);
+  assert.deepEqual([await settled(), await pid()], [first, before]);
+
+  // Every copy takes 8 s to save the key, which no snapshot has yet.
+  for (const node of cluster.nodes) await cluster.sh(node, `${cli} CONFIG SET rdb-key-save-delay 8000000`);
+  await cluster.sh(n1, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
+  await settled();
+  await answers(VIRTUAL_IP, "GET during", /kept/);
 });

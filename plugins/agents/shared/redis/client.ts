@@ -1,6 +1,14 @@
 // Minimal Redis client (RESP 2).
 
-import { AgentError, type Tcp, type TcpPeer, type TcpSocket } from "systole/sdk";
+import {
+  AgentError,
+  type BaseContext,
+  backoff,
+  isAgentError,
+  type Tcp,
+  type TcpPeer,
+  type TcpSocket,
+} from "systole/sdk";
 
 export type Command = readonly string[];
 
@@ -10,8 +18,37 @@ export interface Reply {
   readonly text: string;
 }
 
+/** `script`: one is running. `slow`: it has answered, but not everything in time. `silent`: it has not answered at all. */
+export type Unavailability = "login" | "refused" | "script" | "slow" | "silent";
+
+/** The server listens, but does not serve this connection. */
+export class Unavailable extends AgentError {
+  readonly kind: Unavailability;
+
+  constructor(kind: Unavailability, reason: string) {
+    super("generic", reason);
+    this.kind = kind;
+  }
+}
+
+/** By error code. A server that is out of connections sends the general code ERR. */
+const REFUSALS = new Map<string, Unavailability>([
+  ["NOAUTH", "login"],
+  ["WRONGPASS", "login"],
+  ["NOPERM", "login"],
+  ["BUSY", "script"],
+]);
+
+export interface Session {
+  readonly peer: TcpPeer;
+  readonly aclUser: string | undefined;
+  readonly password: string | undefined;
+  /** The time that is left for all commands together. Undefined: until the call's deadline. */
+  readonly timeLeftMs: (() => number) | undefined;
+}
+
 export interface Connection {
-  /** Rejects with AgentError if Redis refuses the command. */
+  /** Rejects with Unavailable if Redis refuses the command. */
   call(...command: Command): Promise<string>;
   /** For a command that may be renamed, or unknown to this version. */
   attempt(...command: Command): Promise<Reply>;
@@ -56,39 +93,96 @@ async function exchange(socket: TcpSocket, commands: readonly Command[]): Promis
   for (let input = ""; ; ) {
     const bytes = await socket.read();
     if (bytes === undefined)
-      throw new AgentError("generic", `Redis closed the connection instead of answering ${commands[0]?.[0]}.`);
+      throw new Unavailable("refused", `Redis closed the connection instead of answering ${commands[0]?.[0]}.`);
     input += decoder.decode(bytes);
     const decoded = decode(input, 0, commands.length);
     if (decoded !== undefined) return decoded.replies;
   }
 }
 
+/** The first word of an error reply, such as NOAUTH. */
+export function errorCode({ isError, text }: Reply): string {
+  return isError ? (text.split(" ")[0] ?? "") : "";
+}
+
 /** Throws the first error among the replies. */
 export function expectSuccess(name: string, replies: readonly Reply[]): void {
   const error = replies.find(({ isError }) => isError);
-  if (error !== undefined) throw new AgentError("generic", `Redis refuses ${name}: ${error.text}`);
+  if (error === undefined) return;
+  const kind = REFUSALS.get(errorCode(error)) ?? "refused";
+  throw new Unavailable(kind, `Redis refuses ${name}: ${error.text.replace(/\.?\s*$/, ".")}`);
 }
 
-export async function withConnection<Result>(
-  tcp: Tcp,
-  peer: TcpPeer,
-  password: string | undefined,
-  work: (redis: Connection) => Promise<Result>,
-): Promise<Result> {
-  const socket = await tcp.connect(peer);
-  const redis: Connection = {
-    pipeline: (...commands) => exchange(socket, commands),
-    attempt: async (...command) => (await exchange(socket, [command]))[0] ?? { isError: true, text: "" },
+export function isNotListening(error: unknown): boolean {
+  return isAgentError(error) && error.systemCode === "ECONNREFUSED";
+}
+
+/** A server that is out of connections may reset a new one before its error is read, and with TLS it sends none. */
+function rethrowAsUnavailable(error: unknown): never {
+  if (!isAgentError(error) || error.systemCode === undefined || isNotListening(error)) throw error;
+  throw new Unavailable("refused", `Redis does not accept the agent's connection: ${error.message}`);
+}
+
+function connectionOver(pipeline: Connection["pipeline"]): Connection {
+  const attempt: Connection["attempt"] = async (...command) =>
+    (await pipeline(command))[0] ?? { isError: true, text: "" };
+  return {
+    pipeline,
+    attempt,
     async call(...command) {
-      const reply = await redis.attempt(...command);
+      const reply = await attempt(...command);
       expectSuccess(command[0] ?? "", [reply]);
       return reply.text;
     },
   };
+}
+
+type Deps = Pick<BaseContext<unknown>, "sleep"> & { readonly tcp: Tcp };
+
+/** A sleep cannot be cancelled, so the first ones are short. */
+const WAIT_BACKOFF = backoff(20);
+
+/** Resolves with undefined if the time is up first. */
+async function within<Value>(
+  { sleep }: Deps,
+  timeLeftMs: () => number,
+  step: Promise<Value>,
+): Promise<Value | undefined> {
+  for (let waitedMs = 0; ; waitedMs += WAIT_BACKOFF(waitedMs)) {
+    const delayMs = Math.max(1, Math.ceil(Math.min(WAIT_BACKOFF(waitedMs), timeLeftMs())));
+    const value = await Promise.race([step, sleep(delayMs).then(() => undefined)]);
+    if (value !== undefined || timeLeftMs() <= 0) return value;
+  }
+}
+
+export async function withConnection<Result>(
+  deps: Deps,
+  { peer, aclUser, password, timeLeftMs }: Session,
+  work: (redis: Connection) => Promise<Result>,
+): Promise<Result> {
+  let hasAnswered = false;
+  const inTime = async <Value>(step: Promise<Value>): Promise<Value> => {
+    const checked = step.catch(rethrowAsUnavailable);
+    const value = await (timeLeftMs === undefined ? checked : within(deps, timeLeftMs, checked));
+    if (value !== undefined) return value;
+    if (hasAnswered) throw new Unavailable("slow", "Redis answers too slowly to be checked within the timeout.");
+    throw new Unavailable("silent", "Redis did not answer within the timeout.");
+  };
+
+  let socket: TcpSocket | undefined;
   try {
-    if (password !== undefined) await redis.call("AUTH", password);
+    const opened = await inTime(deps.tcp.connect(peer));
+    socket = opened;
+    const redis = connectionOver(async (...commands) => {
+      const replies = await inTime(exchange(opened, commands));
+      hasAnswered = true;
+      return replies;
+    });
+
+    if (aclUser !== undefined) await redis.call("AUTH", aclUser, password ?? "");
+    else if (password !== undefined) await redis.call("AUTH", password);
     return await work(redis);
   } finally {
-    await socket.close();
+    await socket?.close();
   }
 }

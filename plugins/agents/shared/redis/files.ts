@@ -1,12 +1,12 @@
-// Reads the configuration and the log of a Redis server that is down, and sets a damaged append-only file aside.
+// The files of a Redis server that is down: its configuration, its log, its runtime directory, and a damaged append-only file.
 
 import { AgentError } from "systole/sdk";
-import { isAdmitted, recordHighWater } from "../replication/follower.ts";
-import { primaryOf, readPeers } from "../replication/peers.ts";
-import { readRecord } from "../replication/record.ts";
+import { recordHighWater } from "../replication/follower.ts";
 import type { Ctx } from "./parameters.ts";
+import { primaryToCopy } from "./upstream.ts";
 
-const DAMAGED = /(Bad file format|Unexpected end of file) reading the append only file/;
+/** The exit code of `redis-check-aof` for an invalid file. */
+const INVALID = 1;
 
 /** The last value of a setting in the configuration file. */
 export async function configured({ fs, params }: Ctx, name: string): Promise<string | undefined> {
@@ -27,17 +27,39 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
   return warnings.length === 0 ? "" : `${file} ends with: ${warnings.join(" ")}`;
 }
 
+/** Creates the directories below /run for the socket and the pid file. They vanish at each boot, and the distribution's unit, which makes them, is disabled. */
+export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
+  for (const setting of ["unixsocket", "pidfile"]) {
+    const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec((await configured(ctx, setting)) ?? "") ?? [];
+    if (directory === undefined) continue;
+
+    const exists = (await ctx.run("stat", ["-c", "%Y", directory], { allowFailure: true })).code === 0;
+    // If this fails and the server needs the directory, its own error says so.
+    if (!exists) await ctx.run("install", ["-d", "-o", ctx.params.user, directory], { allowFailure: true });
+  }
+}
+
+/** Asks the checker that comes with the server. It reads all data, so it runs at a low priority. */
+async function isDamaged(ctx: Ctx, directory: string): Promise<boolean> {
+  const { program, user } = ctx.params;
+  const checker = program.endsWith("-server") ? program.replace(/server$/, "check-aof") : "redis-check-aof";
+  const manifest = `${directory}/${(await configured(ctx, "appendfilename")) ?? "appendonly.aof"}.manifest`;
+  return (await ctx.run("nice", [checker, manifest], { user, allowFailure: true })).code === INVALID;
+}
+
 /**
- * Sets a damaged append-only file aside if there is a primary to copy, and resolves with whether it did. `warnings`: the last server's final log lines.
+ * After a server has exited while it was starting: sets a damaged append-only file aside if there is a primary to copy, and resolves with whether it did.
  * A power loss can damage the file, and so does Redis 7.0 itself when its disk is full.
  */
-export async function setDamagedDataAside(ctx: Ctx, warnings: string): Promise<boolean> {
-  const primary = DAMAGED.test(warnings) ? primaryOf(await readPeers(ctx)) : undefined;
-  if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return false;
+export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
+  const primary = await primaryToCopy(ctx);
   const path = `${await configured(ctx, "dir")}/${(await configured(ctx, "appenddirname")) ?? "appendonlydir"}`;
+  if (primary === undefined || !path.startsWith("/")) return false;
+
   const options = { user: ctx.params.user, allowFailure: true };
   const size = await ctx.run("du", ["-sb", path], options);
-  if (!path.startsWith("/") || size.code !== 0) return false;
+  if (size.code !== 0 || !(await isDamaged(ctx, path))) return false;
+
   const [blocks = 0, blockBytes = 0] = (await ctx.run("stat", ["-f", "-c", "%a %S", path], options)).stdout.split(" ");
   if (Number(blocks) * Number(blockBytes) < Number.parseInt(size.stdout, 10))
     throw new AgentError("generic", `${path} is damaged, and there is no room for a new copy beside it. Make room.`);

@@ -8,11 +8,18 @@ export interface Parameters extends ReplicationParameters {
   readonly configuration: string;
   readonly port: number;
   readonly addresses: string[];
+  readonly aclUser?: string;
   readonly password?: string;
+  readonly replicationUser?: string;
+  readonly replicationPassword?: string;
   readonly tlsCa?: string;
   readonly user: string;
-  readonly killAfter: number;
+  readonly killAfter?: number;
   readonly program: string;
+}
+
+function AclUser(description: string) {
+  return Type.Optional(Type.String({ description, title: "the name of an ACL user", pattern: "^\\S+$" }));
 }
 
 export const parameters = Type.Object({
@@ -31,7 +38,12 @@ export const parameters = Type.Object({
     minimum: 0,
   }),
   takeDataOf: lossParameter(),
-  password: Type.Optional(Secret("Password: `requirepass` in the configuration file")),
+  aclUser: AclUser("ACL user that the agent logs in as; without it, `default`"),
+  password: Type.Optional(Secret("Password of `aclUser`, or `requirepass` in the configuration file")),
+  replicationUser: AclUser(
+    "ACL user that replicas log in as; without it, as the configuration file says, or as the agent",
+  ),
+  replicationPassword: Type.Optional(Secret("Password that replicas log in with")),
   tlsCa: Type.Optional(
     Type.String({
       description: "CA certificate file. With it, `port` and replication use TLS",
@@ -45,9 +57,11 @@ export const parameters = Type.Object({
     pattern: "^[A-Za-z_][\\w.-]*$",
     default: "redis",
   }),
-  killAfter: Duration("Time for saving the data on stop, after which the server is killed", {
-    defaultMs: 10_000,
-  }),
+  killAfter: Type.Optional(
+    Duration(
+      "Time after which a stopping server is killed, even while it saves. Without it, a save may take most of the stop's timeout",
+    ),
+  ),
   program: Type.String({
     description: "The program: its name in PATH or its absolute path",
     title: "a program, such as redis-server or /opt/redis/bin/redis-server",
@@ -63,6 +77,8 @@ export const permissions = {
     "ln -T * *.kept-*",
     "tail -n 2 *",
     "du -sb *",
+    "nice *-check-aof *.manifest",
+    "install -d -o {user} /run/*",
     "stat -f -c * *",
     "mv -T * *.kept-*",
     "kill -TERM *",
@@ -74,7 +90,7 @@ export const permissions = {
   ],
   user: ["{user}"],
   net: ["127.0.0.1:{port}/tcp"],
-  read: ["{configuration}", "{tlsCa}"],
+  read: ["{configuration}", "{tlsCa}", "/proc/*/stat"],
   ...REPLICATION_PERMISSIONS,
 } as const;
 

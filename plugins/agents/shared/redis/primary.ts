@@ -14,8 +14,9 @@ import {
   supervise,
 } from "../replication/primary.ts";
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
-import type { Command, Connection } from "./client.ts";
+import { type Command, type Connection, errorCode } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
+import { recordPhase } from "./phase.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { type Reading, read, recordMembership, replicaOf } from "./server.ts";
 
@@ -77,7 +78,7 @@ async function storeMarker(
 ): Promise<boolean> {
   const reply = (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
   if (reply?.isError === false) return true;
-  const limit = WRITE_LIMITS.get(reply?.text.split(" ")[0] ?? "");
+  const limit = reply && WRITE_LIMITS.get(errorCode(reply));
   if (limit === undefined || before.some((command) => command.includes(limit))) return false;
   const { isError, text } = await redis.attempt("CONFIG", "GET", limit);
   const set = (value: string): Command => ["CONFIG", "SET", limit, value];
@@ -104,12 +105,31 @@ export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Readi
   return { ...report, degraded: `Redis cannot write to its disk, and by default it refuses writes then. ${advice}` };
 }
 
+/** Why the server is not a primary with the data that was elected. */
+function promotionProblem(before: Reading, now: Reading): string | undefined {
+  if (!now.isPrimary) return "it is still a replica";
+  if (now.loadedPercent !== undefined) return "it is loading other data";
+  if (JSON.stringify(now.marker) !== JSON.stringify(before.marker)) return "its data has been replaced";
+  if (before.hasBacklog && now.offset < before.offset)
+    return `it lacks ${before.offset - now.offset} bytes that it had`;
+  return undefined;
+}
+
 export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
   const last = (await readRecord(ctx.record))?.history;
   const nextHistory = (): string => historyAfter([last, own.history], "");
   const claimed = await claimPrimary(ctx, own, { nextHistory, acks: 0 });
+  await recordPhase(ctx, "primary");
   await redis.call("REPLICAOF", "NO", "ONE");
+
   const now = await read(redis);
+  const problem = promotionProblem(before, now);
+  if (problem !== undefined) {
+    await redis.call(...replicaOf(ctx, undefined));
+    await recordPhase(ctx, "replica");
+    throw new AgentError("generic", `The promotion of Redis was undone: ${problem}. No other copy was changed.`);
+  }
+
   const position = {
     database: own.database === UNNAMED ? now.replicationId : own.database,
     history: historyAfter([last, own.history], now.replicationId),
@@ -161,6 +181,7 @@ async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
   await measurePrimary(ctx, redis, await read(redis));
   await redis.call(...replicaOf(ctx, undefined));
+  await recordPhase(ctx, "replica");
   await redis.call("CLIENT", "UNPAUSE");
   await closeRecord(ctx, end.history, end.offset);
 }

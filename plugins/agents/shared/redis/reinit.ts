@@ -2,14 +2,13 @@
 
 import { AgentError } from "systole/sdk";
 import { SCORES } from "../replication/election.ts";
-import { isAdmitted, recordHighWater } from "../replication/follower.ts";
-import { primaryOf, readPeers } from "../replication/peers.ts";
-import { readRecord } from "../replication/record.ts";
+import { recordHighWater } from "../replication/follower.ts";
 import type { Connection } from "./client.ts";
 import { configured, keptName } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { follow } from "./replica.ts";
 import { read, withServer } from "./server.ts";
+import { primaryToCopy } from "./upstream.ts";
 
 /** From the server, or from its configuration file where CONFIG is renamed. */
 async function setting(ctx: Ctx, redis: Connection, name: string): Promise<string | undefined> {
@@ -37,9 +36,8 @@ async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
 }
 
 export async function reinit(ctx: Ctx): Promise<string> {
-  const primary = primaryOf(await readPeers(ctx));
-  if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary))
-    throw new AgentError("generic", "No other node is the primary to copy from.");
+  const primary = await primaryToCopy(ctx);
+  if (primary === undefined) throw new AgentError("generic", "No other node is the primary to copy from.");
   return await withServer(ctx, async (redis) => {
     const kept = (await read(redis)).hasKeys ? ` Its old data is kept in ${await keepSnapshot(ctx, redis)}.` : "";
     await ctx.promotionScore(SCORES.never);

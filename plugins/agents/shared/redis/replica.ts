@@ -26,19 +26,19 @@ import { type Peer, publish, readPeers, resourceId } from "../replication/peers.
 import { type Position, readRecord } from "../replication/record.ts";
 import type { Refusal } from "../replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
+import { setReplicationLogin } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
 import { isFollowing, isMarkedMember, ownPosition, type Reading, read, recordMembership, replicaOf } from "./server.ts";
+import { isUnverified } from "./upstream.ts";
 
 const RECHECK_MS = 500;
 
 /** `first`: commands to pipeline before REPLICAOF. */
 export async function follow(ctx: Ctx, redis: Connection, node: string, ...first: readonly Command[]): Promise<void> {
-  const { password, addresses } = ctx.params;
   await registerFollower(ctx);
-  // Where CONFIG is renamed, the configuration file has to set the password.
-  if (password !== undefined) await redis.attempt("CONFIG", "SET", "masterauth", password);
-  await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(addresses, ctx.node));
+  await setReplicationLogin(ctx, redis);
+  await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(ctx.params.addresses, ctx.node));
   expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, node)));
 }
 
@@ -75,6 +75,8 @@ export async function monitorFollower(
   primary: Peer,
 ): Promise<ResourceReport> {
   const isNew = !isFollowing(ctx, reading, primary.node);
+  if (isNew && isUnverified(await readRecord(ctx.record), primary))
+    return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
   if (isNew) {
     const degraded = await obstacle(ctx, reading, primary);
     if (degraded !== undefined) {
@@ -100,7 +102,9 @@ export async function monitorFollower(
     return await reportFollower(ctx, primary);
   }
   if (copiedBytes === undefined) {
-    const advice = "If this lasts, see the server's log, and check `bind` and `masterauth`.";
+    // The password may have changed.
+    if (!isNew) await setReplicationLogin(ctx, redis);
+    const advice = "If this lasts, see the server's log, and check `bind` and the login for replication.";
     return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`);
   }
   const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`);

@@ -4,8 +4,10 @@ import { AgentError } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { type Position, readRecord } from "../replication/record.ts";
-import { type Command, type Connection, withConnection } from "./client.ts";
+import { type Command, type Connection, errorCode, expectSuccess, withConnection } from "./client.ts";
+import { createRuntimeDirectories } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { recordPhase } from "./phase.ts";
 import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./position.ts";
 
 /** The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica. */
@@ -39,21 +41,31 @@ export async function launch(ctx: Ctx): Promise<void> {
   const ports = tlsCa === undefined ? [`${port}`] : ["0", "--tls-port", `${port}`, "--tls-replication", "yes"];
   const foreground = ["--daemonize", "no", "--supervised", "no"];
   const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NO_UPSTREAM];
+
+  await createRuntimeDirectories(ctx);
   await recordRestart(ctx);
+  await recordPhase(ctx, "loading");
   await daemon.start(program, [configuration, "--port", ...ports, ...foreground, ...replica], { user });
 }
 
-export async function withServer<Result>(ctx: Ctx, work: (redis: Connection) => Promise<Result>): Promise<Result> {
-  const { port, password, tlsCa } = ctx.params;
+/** `timeLeftMs`: see Session. */
+export async function withServer<Result>(
+  ctx: Ctx,
+  work: (redis: Connection) => Promise<Result>,
+  timeLeftMs?: () => number,
+): Promise<Result> {
+  const { port, aclUser, password, tlsCa } = ctx.params;
   const ca = tlsCa === undefined ? undefined : await ctx.fs.readText(tlsCa);
   if (tlsCa !== undefined && ca === undefined) throw new AgentError("not-installed", `tlsCa: ${tlsCa} does not exist.`);
   const peer = { host: "127.0.0.1", port, ...(ca === undefined ? {} : { tls: { ca } }) };
-  return await withConnection(ctx.tcp, peer, password, work);
+  return await withConnection(ctx, { peer, aclUser, password, timeLeftMs }, work);
 }
 
 async function readMarker(redis: Connection): Promise<Position | undefined> {
-  const { text } = await redis.attempt(...READ_MARKER);
-  if (!text.startsWith("MASTERDOWN")) return parseMarker(text);
+  const reply = await redis.attempt(...READ_MARKER);
+  // Such a refusal says nothing about the marker.
+  if (errorCode(reply) === "BUSY") expectSuccess("FUNCTION", [reply]);
+  if (errorCode(reply) !== "MASTERDOWN") return parseMarker(reply.text);
   const serveStale = (value: string): Command => ["CONFIG", "SET", "replica-serve-stale-data", value];
   const [, library] = await redis.pipeline(serveStale("yes"), READ_MARKER, serveStale("no"));
   return parseMarker(library?.text ?? "");

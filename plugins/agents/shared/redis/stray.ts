@@ -7,6 +7,8 @@ import { hasBeenMember, infoValue, withServer } from "./server.ts";
 
 /** A process that survives SIGKILL for this long is stuck in the kernel. */
 const KILL_TIMEOUT_MS = 5_000;
+/** Counts only the time in which the server answers. It does not while it saves. */
+const GRACE_MS = 10_000;
 
 /** Valid only while the instance has no server of its own. */
 async function respondingServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
@@ -33,7 +35,7 @@ export async function refuseHeldPort(ctx: Ctx): Promise<void> {
 export async function stopStrayServer(ctx: Ctx): Promise<void> {
   const pid = await strayServer(ctx);
   if (pid === undefined) return;
-  const { user, killAfter } = ctx.params;
+  const { user, killAfter = GRACE_MS } = ctx.params;
   ctx.log.warn(`Stopping a Redis server (pid ${pid}) that the cluster has not started.`);
   const isGone = async (): Promise<boolean> => (await strayServer(ctx)) === undefined;
   // The pid is only the server's claim, so signals are sent without root privileges. SHUTDOWN also stops another user's server, unless it is renamed.

@@ -9,7 +9,7 @@ import { readRecord, updateRecord } from "./record.ts";
 const Contact = Type.Object({
   term: Type.Integer(),
   heardMs: Type.Number(),
-  /** The primary's node was in maintenance, as after `stop --keep-services`. */
+  /** The primary's node was in maintenance, as after `stop --keep-services`, or its agent could not query it. */
   isInMaintenance: Type.Boolean(),
   /** A later monitor means that monitors were suspended, so probably the primary's too. */
   dueMs: Type.Optional(Type.Number()),
@@ -50,7 +50,9 @@ export async function recordContact(ctx: Instance, primary: Peer, silenceMs: num
   const stored = await readContact(ctx);
   const last = stored?.term === term ? stored : { term, heardMs: nowMs, isInMaintenance: false };
   const heardMs = silenceMs === undefined ? last.heardMs : nowMs - silenceMs;
-  const isInMaintenance = (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
+  const isInMaintenance =
+    primary.notice?.isUnmonitored === true ||
+    (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
   await leaveSyncIfSilent(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
   const dueMs = nowMs + Math.max(ctx.params.maxLag, 2 * (await ctx.schedule.intervalMs()));
   await ctx.state.set(CONTACT, JSON.stringify({ term, heardMs, isInMaintenance, dueMs } satisfies Contact));

@@ -30,6 +30,8 @@ const Notice = Type.Object({
   isUnfit: Type.Optional(Type.Boolean()),
   /** For a primary: the lag of each replica that is behind. */
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
+  /** For a primary: it accepts writes, but its agent cannot measure the replicas. */
+  isUnmonitored: Type.Optional(Type.Boolean()),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),
 });

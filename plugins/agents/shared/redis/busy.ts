@@ -1,0 +1,74 @@
+// Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing, so only a frozen server fails.
+
+import type { ResourceReport, ResourceState } from "systole/sdk";
+import { publishPosition, SCORES } from "../replication/election.ts";
+import { publish } from "../replication/peers.ts";
+import type { Unavailability, Unavailable } from "./client.ts";
+import type { Ctx } from "./parameters.ts";
+import { isInPhase } from "./phase.ts";
+
+/** State key: since when one command has kept the server from serving anybody. */
+const BLOCKED_SINCE = "blocked-since";
+/** After this, a command or script counts as an endless loop. */
+const MAX_BLOCKED_MINUTES = 5;
+const RECHECK_MS = 2_000;
+/** The timers of a deadlocked server's other threads use less than this during a monitor. */
+const MIN_WORK_TICKS = 10;
+
+const BLOCKED_ADVICE = `A long command or script blocks it. It is restarted after ${MAX_BLOCKED_MINUTES} minutes.`;
+const ADVICE: Readonly<Record<Unavailability, string>> = {
+  login: "Check the parameters `aclUser` and `password`, and the permissions of that user.",
+  refused: "Check its number of clients against `maxclients`, and see its log.",
+  slow: "Look for long commands with SLOWLOG GET.",
+  script: BLOCKED_ADVICE,
+  silent: BLOCKED_ADVICE,
+};
+
+/** The CPU time that a process has used; 0 if it is unknown. */
+export async function cpuTicks({ fs }: Ctx, pid: number): Promise<number> {
+  const stat = (await fs.readText(`/proc/${pid}/stat`)) ?? "";
+  const [user = 0, system = 0] = stat
+    .slice(stat.lastIndexOf(")") + 2)
+    .split(" ")
+    .slice(11, 13);
+  return Number(user) + Number(system);
+}
+
+export async function recordUnblocked({ state }: Ctx): Promise<void> {
+  if ((await state.get(BLOCKED_SINCE)) !== undefined) await state.remove(BLOCKED_SINCE);
+}
+
+async function isBlockedTooLong({ state }: Ctx): Promise<boolean> {
+  const since = await state.get(BLOCKED_SINCE);
+  if (since === undefined) await state.set(BLOCKED_SINCE, `${Date.now()}`);
+  return since !== undefined && Math.abs(Date.now() - Number(since)) > MAX_BLOCKED_MINUTES * 60_000;
+}
+
+/** `workTicks`: the CPU time that the server has used during this monitor. */
+export async function monitorBusy(
+  ctx: Ctx,
+  { kind, message }: Unavailable,
+  workTicks: number,
+): Promise<ResourceState | ResourceReport> {
+  if (kind === "silent" && workTicks < MIN_WORK_TICKS)
+    return { failed: `${message} It uses no CPU time: it is frozen.` };
+
+  const isBlocked = kind === "silent" || kind === "script";
+  if (!isBlocked) await recordUnblocked(ctx);
+  else if (await isBlockedTooLong(ctx))
+    return { failed: `${message} It has been blocked for more than ${MAX_BLOCKED_MINUTES} minutes.` };
+
+  const isPrimary = await isInPhase(ctx, "primary");
+  if (!isPrimary) {
+    // The agent could not promote it.
+    await ctx.promotionScore(SCORES.never);
+    await publishPosition(ctx, undefined);
+  } else if ((await ctx.schedule.intervalMs()) > 0) {
+    await ctx.promotionScore(SCORES.primary);
+    // A blocked primary acknowledges no writes, so its replicas do not fall behind.
+    await publish(ctx, { role: "primary", isUnmonitored: !isBlocked });
+  }
+
+  await ctx.schedule.recheck(RECHECK_MS);
+  return { state: isPrimary ? "promoted" : "running", detail: "busy", degraded: `${message} ${ADVICE[kind]}` };
+}
