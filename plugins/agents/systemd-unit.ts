@@ -17,6 +17,8 @@ const POLL_MS = 100;
 const SETTLE_MS = 200;
 /** Share of the stop timeout after which the unit is killed. */
 const GRACEFUL_STOP_SHARE = 0.8;
+/** Where version 2 of the control groups is mounted: alone, or beside version 1. */
+const CGROUP_ROOTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
 /** Throws if systemd is not running, as in a container that has `systemctl` installed. */
 async function systemctl(run: Run, args: readonly string[]): Promise<RunResult> {
@@ -43,7 +45,7 @@ function parseState(unit: string, shown: RunResult) {
   return {
     load: unitProperty(shown, "LoadState"),
     active,
-    isActive: active === "active" || active === "reloading",
+    isActive: ["active", "reloading", "refreshing"].includes(active),
     file: unitProperty(shown, "UnitFileState"),
     detail: `${unitProperty(shown, "SubState")}, ${result}`,
     failure: `${unit} has failed (${result}). See: journalctl -u ${unit}`,
@@ -57,12 +59,13 @@ const permissions = {
     "systemctl start {unit}",
     "systemctl stop {unit}",
     "systemctl stop --job-mode=ignore-dependencies {unit}",
+    "systemctl kill --signal=SIGTERM {unit}",
     "systemctl kill --signal=SIGKILL {unit}",
     "systemctl reset-failed {unit}",
     "systemctl daemon-reload",
     "mkdir -p /run/systemd/system/{unit}.d",
   ],
-  read: ["/proc/*/stat", "/run/systemd/system/{unit}.d/50-systole.conf"],
+  read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/{unit}.d/50-systole.conf"],
   write: ["/run/systemd/system/{unit}.d/50-systole.conf"],
 } as const;
 
@@ -85,11 +88,44 @@ function unitOf({ fs, log, params: { unit }, run }: Ctx): SystemdUnit {
 
 const readState = async (ctx: Ctx) => parseState(ctx.params.unit, await unitOf(ctx).show());
 
+/** Processes can outlive their unit, with `KillMode=process` or `SendSIGKILL=no`. They stay in its control group. */
+async function hasProcesses({ fs, params: { unit }, run }: Ctx): Promise<boolean> {
+  const shown = await systemctl(run, ["show", "--property=ControlGroup,TasksCurrent", unit]);
+  const group = unitProperty(shown, "ControlGroup");
+  if (group === "") return false;
+
+  for (const root of CGROUP_ROOTS) {
+    const events = await fs.readText(`${root}${group}/cgroup.events`);
+    if (events !== undefined) return /^populated 1/m.test(events);
+  }
+  // For an unknown number, older versions print 2^64 - 1.
+  return /^[1-9]\d{0,9}$/.test(unitProperty(shown, "TasksCurrent"));
+}
+
+/** Waits for the processes that have outlived the unit. They may still be saving data. */
+async function endProcesses(ctx: Ctx): Promise<void> {
+  const {
+    params: { unit },
+    run,
+    sleep,
+  } = ctx;
+  if (!(await hasProcesses(ctx))) return;
+
+  // In the mode control-group, systemd has signalled them all, and some programs give up their clean stop at a second signal.
+  const mode = unitProperty(await systemctl(run, ["show", "--property=KillMode", unit]), "KillMode");
+  if (mode === "process" || mode === "none") await systemctl(run, ["kill", "--signal=SIGTERM", unit]);
+  while (await hasProcesses(ctx)) await sleep(POLL_MS);
+}
+
 /** Kills the unit shortly before the timeout, because a failed stop gets the node fenced. */
-async function stopInTime(
-  { log, params: { unit }, remainingMs, run, sleep }: Ctx,
-  args: readonly string[],
-): Promise<void> {
+async function stopInTime(ctx: Ctx, args: readonly string[]): Promise<void> {
+  const {
+    log,
+    params: { unit },
+    remainingMs,
+    run,
+    sleep,
+  } = ctx;
   let isDone = false;
   const force = async (): Promise<void> => {
     await sleep(remainingMs() * GRACEFUL_STOP_SHARE);
@@ -100,6 +136,8 @@ async function stopInTime(
   // The sleep is aborted when the call ends.
   if (Number.isFinite(remainingMs())) force().catch(() => undefined);
   await control(run, args);
+  while ((await readState(ctx)).active === "deactivating") await sleep(POLL_MS);
+  await endProcesses(ctx);
   isDone = true;
 }
 
@@ -121,8 +159,10 @@ export default defineResourceAgent({
     if (shown === "running") return shown;
     const { load, active, isActive, detail, failure } = parseState(unit, shown);
     if (isActive) return "running";
+    if (active === "inactive" && load !== "not-found" && (await hasProcesses(ctx)))
+      return { failed: `${unit} is inactive, but processes of it still run. See: systemctl status ${unit}` };
     if (active === "inactive" || load === "not-found") return "stopped";
-    // A failed unit has no processes left; systemd keeps the failure until the next start.
+    // systemd keeps the failure until the next start.
     if (active === "failed") return { failed: failure, final: true };
     return { failed: `systemd says that ${unit} is ${active} (${detail})` };
   },
@@ -151,13 +191,12 @@ export default defineResourceAgent({
       );
   },
   async stop(ctx) {
-    const { params, run, sleep } = ctx;
+    const { params, run } = ctx;
     const { unit } = params;
     // A unit keeps running when its file is removed.
     const { load, active: before } = await readState(ctx);
     if (load === "not-found" && before === "inactive") return;
     await stopInTime(ctx, await unitOf(ctx).prepareStop());
-    while ((await readState(ctx)).active === "deactivating") await sleep(POLL_MS);
     // A failed unit stays in that state until it is reset, although nothing of it runs.
     if ((await readState(ctx)).active === "failed") await control(run, ["reset-failed", unit]);
   },

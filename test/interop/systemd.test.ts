@@ -121,6 +121,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
       ),
     ),
     "slow.service": `[Service]\nType=notify\nNotifyAccess=all\nExecStart=/bin/sh -c 'until [ -e ${ready(node)} ]; do sleep 1; done; systemd-notify --ready; exec sleep infinity'\n`,
+    "parent.service": `[Service]\nKillMode=process\nExecStart=/bin/sh -c 'sleep 4711 & wait'\n`,
     "deaf.service": `[Service]\nTimeoutStopSec=infinity\nExecStart=/bin/sh -c 'trap "" TERM; while :; do sleep 1; done'\n`,
   });
   const refused = REFUSED.map(([name]) => {
@@ -128,7 +129,11 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
     return unit(byClass, once(byClass)) + agent(byAgent, `${byAgent}.service`, { meta: once(byAgent) });
   });
   const { cluster, witness } = await begin(
-    ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),
+    ...([
+      t,
+      units,
+      `${refused.join("")}${unit("slow")}${agent("parent", "parent.service")}${agent("deaf", "deaf.service", { stop: "30s" })}`,
+    ] as const),
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
     { nodes: 2 },
   );
@@ -152,6 +157,17 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   assert.ok(!cluster.watch.events.some(({ code, resource }) => code === "start-done" && resource === "slow"));
   for (const node of cluster.nodes) writeFileSync(ready(node), "");
   await cluster.runs(witness, "slow", (on) => on === "n1");
+
+  const children = () =>
+    cluster.nodes.map((node) => cluster.machine(node).run("sh", "-c", "pgrep -xf 'sleep 4711'; true")).join("");
+  await eventually(() => children() !== "", "the unit has a child");
+  await cluster.systole(witness, "resource", "stop", "parent");
+  await cluster.event(
+    "parent has stopped",
+    since,
+    ({ code, resource }) => code === "stop-done" && resource === "parent",
+  );
+  assert.equal(children(), "", "no process outlives its unit");
 
   const { code, err } = await stopped;
   assert.equal(code, 0, err);

@@ -22,7 +22,8 @@ function mountError({ device, directory }: Parameters, stderr: string): AgentErr
   const text = `${device} cannot be mounted on ${directory}: ${stderr.trim().replace(/\s*\n\s*/g, " ")}`;
   if (/does not exist|can't find (UUID|LABEL|PARTUUID|PARTLABEL)/i.test(stderr))
     return new AgentError("arguments", text);
-  if (/unknown filesystem type|helper program/.test(stderr)) return new AgentError("not-installed", text);
+  // The message for a bad superblock mentions a "helper program" too.
+  if (/unknown filesystem type|mount\.<type> helper/.test(stderr)) return new AgentError("not-installed", text);
   if (/must be superuser|permission denied/.test(stderr)) return new AgentError("privileges", text);
   return new AgentError("generic", text);
 }
