@@ -4,6 +4,7 @@
 
 import { defineResourceAgent, type Run, Type } from "systole/sdk";
 import { haproxyBinds } from "./shared/binds.ts";
+import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
   monitorServer,
   refusal,
@@ -36,8 +37,8 @@ export default defineResourceAgent({
     serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
   ),
   permissions: {
-    run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run],
-    read: ["{configuration}", WORKER_PERMISSIONS.read],
+    run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
+    read: ["{configuration}", WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -W -db -f {configuration}"],
     net: ["{url}"],
   },

@@ -3,10 +3,11 @@
 // A sleeping process marks where it is active. Like a service, it dies with the machine and survives a restart of Systole.
 
 import { AgentError, Duration, defineResourceAgent, Type } from "systole/sdk";
-import { urlProblem } from "./shared/http.ts";
+import { checkTimeMs, type ExpectedResponse, urlHealth, urlProblem } from "./shared/http.ts";
 import { Url } from "./shared/web-server.ts";
 
 const RETRY_MS = 200;
+const START_REQUESTS = 3;
 /** Time reserved for reporting the last problem before a start times out. */
 const REPORT_RESERVE_MS = 1_000;
 
@@ -15,14 +16,18 @@ export default defineResourceAgent({
   summary: "Healthy while a URL responds as expected",
   parameters: Type.Object({
     url: Url("URL to check"),
-    status: Type.String({
-      description: "Accepted status codes",
-      title: "status codes such as 200 or 200-299,401",
-      pattern: "^[1-5][0-9]{2}(-[1-5][0-9]{2})?(,[1-5][0-9]{2}(-[1-5][0-9]{2})?)*$",
-      default: "200-399",
-    }),
+    status: Type.Optional(
+      Type.String({
+        description:
+          "Accepted status codes. Without it, those from 200 to 399, while 401 and 429 make the resource degraded",
+        title: "status codes such as 200 or 200-299,401",
+        pattern: "^[1-5][0-9]{2}(-[1-5][0-9]{2})?(,[1-5][0-9]{2}(-[1-5][0-9]{2})?)*$",
+      }),
+    ),
     text: Type.Optional(Type.String({ description: "Text that the response must contain", minLength: 1 })),
-    timeout: Duration("Timeout of each request", { defaultMs: 5_000, minimumMs: 1 }),
+    timeout: Type.Optional(
+      Duration("Timeout of each request. Without it, the tries share the monitor's timeout", { minimumMs: 1 }),
+    ),
     tries: Type.Integer({
       description: "Consecutive failed requests after which the resource counts as failed",
       default: 1,
@@ -40,24 +45,33 @@ export default defineResourceAgent({
   }),
   permissions: { net: ["{url}"], daemon: ["sleep infinity"] },
   timeouts: { monitor: "20s", start: "60s", stop: "10s" },
-  async monitor({ daemon, fetch, params, sleep }) {
+  async monitor({ daemon, fetch, params, remainingMs, sleep }) {
     const { identity, leftBehind } = await daemon.adopt();
     if (identity === undefined)
       return leftBehind.length === 0 ? "stopped" : { failed: `pids ${leftBehind.join(", ")} are left behind` };
-    let problem: string | undefined;
-    for (let attempt = 1; attempt <= params.tries; attempt += 1) {
-      if (attempt > 1) await sleep(RETRY_MS);
-      problem = await urlProblem(fetch, params.url, expectedResponse(params));
-      if (problem === undefined) return "running";
+
+    for (let triesLeft = params.tries; ; triesLeft -= 1) {
+      const shareMs = checkTimeMs((remainingMs() - (triesLeft - 1) * RETRY_MS) / triesLeft);
+      const health = await urlHealth(fetch, params.url, expectedResponse(params, shareMs));
+      if (triesLeft <= 1 || health === "running" || "state" in health) return health;
+      await sleep(RETRY_MS);
     }
-    return { failed: problem ?? "" };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
+    // A server that comes up during the start may never answer an earlier request, so one request does not get all the time.
+    const requestMs = checkTimeMs(remainingMs() / START_REQUESTS);
     for (;;) {
-      const problem = await urlProblem(fetch, params.url, expectedResponse(params));
+      const problem = await urlProblem(
+        fetch,
+        params.url,
+        expectedResponse(params, Math.min(requestMs, checkTimeMs(remainingMs()))),
+      );
       if (problem === undefined) break;
       if (remainingMs() < RETRY_MS + REPORT_RESERVE_MS)
-        throw new AgentError("generic", `${params.url} did not answer as wanted in time. Last problem: ${problem}`);
+        throw new AgentError(
+          "generic",
+          `${params.url} did not answer as wanted in time. Last problem: ${problem.reason}`,
+        );
       await sleep(RETRY_MS);
     }
     await daemon.start("sleep", ["infinity"]);
@@ -67,10 +81,13 @@ export default defineResourceAgent({
   },
 });
 
-function expectedResponse(params: { status: string; text?: string; timeout: number; certificate?: string }) {
+function expectedResponse(
+  params: { status?: string; text?: string; timeout?: number; certificate?: string },
+  defaultTimeoutMs: number,
+): ExpectedResponse {
   return {
-    status: params.status,
-    timeoutMs: params.timeout,
+    timeoutMs: params.timeout ?? defaultTimeoutMs,
+    ...(params.status === undefined ? {} : { status: params.status }),
     ...(params.text === undefined ? {} : { text: params.text }),
     ...(params.certificate === undefined ? {} : { pinSha256: params.certificate }),
   };

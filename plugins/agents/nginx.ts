@@ -2,8 +2,9 @@
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import { defineResourceAgent, type Run, Type } from "systole/sdk";
+import { AgentError, defineResourceAgent, type Run, Type } from "systole/sdk";
 import { nginxBinds } from "./shared/binds.ts";
+import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
   monitorServer,
   refusal,
@@ -17,10 +18,16 @@ import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
 /** Added unless the configuration has `daemon off;`. */
 const IN_FOREGROUND = ["-g", "daemon off;"];
+const DAEMON_ON = /^(?:[^#\n]*[;}])?\s*daemon\s+["']?on["']?\s*;/im;
 
 interface Parameters {
   readonly program: string;
   readonly configuration: string;
+}
+
+/** The configuration with all included files; undefined if it exceeds the output limit. */
+async function dumpConfiguration(run: Run, { program, configuration }: Parameters): Promise<string | undefined> {
+  return (await run(program, ["-T", "-q", "-c", configuration]).catch(() => undefined))?.stdout;
 }
 
 /** Validates the configuration, and returns the arguments that run nginx in the foreground with it. */
@@ -32,12 +39,16 @@ async function checkConfiguration(
   const args = ["-c", configuration];
   const first = await run(program, ["-t", "-q", ...args, ...IN_FOREGROUND], { allowFailure: true });
   if (first.code === 0) return [...args, ...IN_FOREGROUND];
-  const hasDaemonDirective = /"daemon" directive is duplicate/.test(first.stderr);
-  const { code, stderr } = hasDaemonDirective
-    ? await run(program, ["-t", "-q", ...args], { allowFailure: true })
-    : first;
-  if (code === 0) return args;
-  throw refusal("nginx", stderr, action);
+
+  // nginx refuses a second `daemon` directive, so the agent cannot override the configuration's.
+  const { code, stderr } = await run(program, ["-t", "-q", ...args], { allowFailure: true });
+  if (code !== 0) throw refusal("nginx", stderr, action);
+  if (DAEMON_ON.test((await dumpConfiguration(run, { program, configuration })) ?? ""))
+    throw new AgentError(
+      "arguments",
+      `${configuration} sets "daemon on", but the cluster runs nginx in the foreground. Remove that directive.`,
+    );
+  return args;
 }
 
 export default defineResourceAgent({
@@ -50,8 +61,9 @@ export default defineResourceAgent({
       "{program} -t -q -c {configuration} -g *",
       "{program} -T -q -c {configuration}",
       WORKER_PERMISSIONS.run,
+      CLIENTS_COMMAND,
     ],
-    read: [WORKER_PERMISSIONS.read],
+    read: [WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
     net: ["{url}"],
   },
@@ -67,11 +79,10 @@ export default defineResourceAgent({
   async reload(ctx) {
     const { params, run } = ctx;
     const args = await checkConfiguration(run, params, "reload");
-    // The dump has all included files, and may exceed the output limit.
-    const dump = await run(params.program, ["-T", "-q", "-c", params.configuration]).catch(() => undefined);
+    const dump = await dumpConfiguration(run, params);
     await reloadServer(ctx, {
       words: args,
-      binds: dump && nginxBinds(dump.stdout),
+      binds: dump === undefined ? undefined : nginxBinds(dump),
       signals: { reload: "SIGHUP", stop: "SIGQUIT" },
     });
   },

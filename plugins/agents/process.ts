@@ -12,6 +12,7 @@ import {
   Type,
   Words,
 } from "systole/sdk";
+import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
 import { untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
@@ -34,6 +35,12 @@ function readEnvironment(args: readonly string[]): Record<string, string> {
     environment[word.slice(0, split)] = word.slice(split + 1);
   }
   return environment;
+}
+
+function portsOf(url: string | undefined): string[] {
+  if (url === undefined) return [];
+  const { port, protocol } = new URL(url);
+  return [port || (protocol === "https:" ? "443" : "80")];
 }
 
 export default defineResourceAgent({
@@ -63,7 +70,9 @@ export default defineResourceAgent({
       }),
     ),
     stopSignal: Signal("Signal for a graceful stop", { default: "SIGTERM" }),
-    killAfter: Duration("Grace period before SIGKILL", { defaultMs: 5_000 }),
+    killAfter: Type.Optional(
+      Duration("Grace period before SIGKILL. Without it, 5s, and longer while the program saves data"),
+    ),
     logFile: Type.Optional(
       Type.String({
         description: "File to append the output to; by default its end is kept in the node's state directory",
@@ -71,6 +80,7 @@ export default defineResourceAgent({
     ),
   }),
   permissions: {
+    run: [CLIENTS_COMMAND],
     daemon: ["{program}"],
     env: ["{environment}"],
     user: ["{user}"],
@@ -81,7 +91,13 @@ export default defineResourceAgent({
     schedule: true,
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
-  monitor: (ctx) => serverState(ctx, ctx.params.readyUrl),
+  // Nothing tells a program that leaves connections waiting from one that hangs.
+  monitor: (ctx) =>
+    serverState(
+      ctx,
+      ctx.params.readyUrl,
+      async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, portsOf(ctx.params.readyUrl))),
+    ),
   async start({ daemon, fetch, params, remainingMs, schedule, sleep }) {
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
@@ -95,6 +111,7 @@ export default defineResourceAgent({
     await schedule.recheck(EARLY_MONITOR_MS);
   },
   async stop({ daemon, params }) {
-    await daemon.stop({ signal: params.stopSignal, graceMs: params.killAfter });
+    const { stopSignal: signal, killAfter } = params;
+    await daemon.stop({ signal, ...(killAfter === undefined ? {} : { graceMs: killAfter }) });
   },
 });

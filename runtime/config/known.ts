@@ -48,11 +48,11 @@ export interface Agents {
   readonly "http-check": {
     /** URL to check */
     readonly url: string;
-    /** Accepted status codes. Default: 200-399 */
+    /** Accepted status codes. Without it, those from 200 to 399, while 401 and 429 make the resource degraded */
     readonly status?: string;
     /** Text that the response must contain */
     readonly text?: string;
-    /** Timeout of each request. Default: 5s */
+    /** Timeout of each request. Without it, the tries share the monitor's timeout */
     readonly timeout?: Duration;
     /** Consecutive failed requests after which the resource counts as failed. Default: 1 */
     readonly tries?: Numeric;
@@ -149,7 +149,7 @@ export interface Agents {
     readonly readyUrl?: string;
     /** Signal for a graceful stop. Default: SIGTERM */
     readonly stopSignal?: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH" | "SIGKILL";
-    /** Grace period before SIGKILL. Default: 5s */
+    /** Grace period before SIGKILL. Without it, 5s, and longer while the program saves data */
     readonly killAfter?: Duration;
     /** File to append the output to; by default its end is kept in the node's state directory */
     readonly logFile?: string;
@@ -168,13 +168,19 @@ export interface Agents {
     readonly maxLagBytes?: Numeric;
     /** Only after a disaster, when no node with all data is left: the name of the node whose data is to be used despite the loss. Remove it afterwards */
     readonly takeDataOf?: string;
-    /** Password: `requirepass` in the configuration file */
+    /** ACL user that the agent logs in as; without it, `default` */
+    readonly aclUser?: string;
+    /** Password of `aclUser`, or `requirepass` in the configuration file */
     readonly password?: string;
+    /** ACL user that replicas log in as; without it, as the configuration file says, or as the agent */
+    readonly replicationUser?: string;
+    /** Password that replicas log in with */
+    readonly replicationPassword?: string;
     /** CA certificate file. With it, `port` and replication use TLS */
     readonly tlsCa?: string;
     /** User to run as. Default: redis */
     readonly user?: string;
-    /** Time for saving the data on stop, after which the server is killed. Default: 10s */
+    /** Time after which a stopping server is killed, even while it saves. Without it, a save may take most of the stop's timeout */
     readonly killAfter?: Duration;
     /** The program: its name in PATH or its absolute path. Default: redis-server */
     readonly program?: string;

@@ -202,3 +202,44 @@ test("systemd-unit does not leave a start waiting for a unit that was active onl
   const answer = parseMonitorResult(await systemdUnit.spec.monitor(context));
   assert.equal(answer?.state === "failed" && answer.final, true);
 });
+
+test("a health page that refuses the agent or limits its rate is degraded; any other error is a failure", async () => {
+  const states: unknown[] = [];
+  for (const status of [401, 429, 403, 500, 503]) {
+    const world = createFakeWorld({ urls: { [READY_URL]: () => ({ status }) } });
+    const context = world.context({ program: "nginx", configuration: "/etc/x.conf", finishWithin: 0, url: READY_URL });
+    await context.daemon.start("nginx");
+    const result = parseMonitorResult(await nginx.spec.monitor(context));
+    states.push(result?.state === "running" && result.report?.degraded !== undefined ? "degraded" : result?.state);
+  }
+  assert.deepEqual(states, ["degraded", "degraded", "failed", "failed", "failed"]);
+});
+
+test("systemd-unit takes a refreshing unit for running, and an inactive one with processes for failed", async () => {
+  const stateOf = async (active: string, populated: number) => {
+    const systemctl = () => ({ stdout: `ActiveState=${active}\nControlGroup=/system.slice/db.service\n` });
+    const files = { "/sys/fs/cgroup/system.slice/db.service/cgroup.events": `populated ${populated}\nfrozen 0\n` };
+    const world = createFakeWorld({ commands: { systemctl }, files });
+    return parseMonitorResult(await systemdUnit.spec.monitor(world.context({ unit: "db.service" })))?.state;
+  };
+  assert.equal(await stateOf("refreshing", 1), "running");
+  assert.deepEqual([await stateOf("inactive", 1), await stateOf("inactive", 0)], ["failed", "stopped"]);
+});
+
+test("filesystem tells a missing mount helper from a bad superblock", async () => {
+  for (const [stderr, code] of [
+    [
+      "wrong fs type, bad option, bad superblock on /dev/sdb1, missing codepage or helper program, or other error.",
+      "generic",
+    ],
+    [
+      "bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.",
+      "not-installed",
+    ],
+  ] as const) {
+    const ctx = mountWorld().context({ device: "/dev/sdb1", directory: "/srv/data", options: "", killAfter: 5_000 });
+    const run: typeof ctx.run = async (program, ...rest) =>
+      program === "mount" ? { code: 32, stdout: "", stderr } : await ctx.run(program, ...rest);
+    await assert.rejects(filesystem.spec.start({ ...ctx, run }), { code });
+  }
+});

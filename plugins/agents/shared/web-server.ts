@@ -12,12 +12,12 @@ import {
   Type,
 } from "systole/sdk";
 import { type Bind, bindProblem } from "./binds.ts";
-import { untilReady, urlProblem } from "./http.ts";
+import { areWorkersFull } from "./connections.ts";
+import { checkTimeMs, type Symptom, untilReady, urlHealth } from "./http.ts";
 import {
   formatPortInUse,
   listening,
   type PollingDeps,
-  type SocketDeps,
   type Sockets,
   sharedPort,
   socketsOf,
@@ -66,6 +66,7 @@ export function serverParameters(name: string, file: string, finish: string) {
 interface Deps {
   readonly daemon: Daemon;
   readonly fetch: Fetch;
+  readonly remainingMs: () => number;
 }
 
 const STATE_KEY = "runs-with";
@@ -132,20 +133,24 @@ export async function reloadServer(
   });
 }
 
-/** Checks the daemon, and the URL if there is one. */
-export async function serverState({ daemon, fetch }: Deps, url: string | undefined): Promise<ResourceState> {
+/** Checks the daemon, and the URL if there is one. `isFull`: see `urlHealth`. */
+export async function serverState(
+  { daemon, fetch, remainingMs }: Deps,
+  url: string | undefined,
+  isFull?: (symptom: Symptom) => Promise<boolean>,
+): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await daemon.adopt();
   if (identity === undefined && leftBehind.length === 0) return "stopped";
   if (identity === undefined)
     return { failed: `${ended ?? "It ended"}, and left pids ${leftBehind.join(", ")} behind` };
-  const problem = url === undefined ? undefined : await urlProblem(fetch, url);
-  return problem === undefined ? "running" : { failed: problem };
+  return url === undefined ? "running" : await urlHealth(fetch, url, { timeoutMs: checkTimeMs(remainingMs()) }, isFull);
 }
 
 /** Also warns while the server shares a port after a reload. */
-export async function monitorServer(service: Service & SocketDeps): Promise<ResourceState | ResourceReport> {
+export async function monitorServer(service: Service & PollingDeps): Promise<ResourceState | ResourceReport> {
   const { params, state } = service;
-  const [seen, shares] = await Promise.all([serverState(service, params.url), state.get(SHARES_KEY)]);
+  const isFull = (symptom: Symptom) => areWorkersFull(service, symptom);
+  const [seen, shares] = await Promise.all([serverState(service, params.url, isFull), state.get(SHARES_KEY)]);
   if (seen !== "running" || shares === undefined) return seen;
   const other = sharedPort(await socketsOf(service));
   if (other !== undefined)

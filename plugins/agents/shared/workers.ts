@@ -30,6 +30,8 @@ export interface Listener {
   readonly port: string;
   readonly pids: readonly string[];
   readonly program: string | undefined;
+  /** Connections are waiting to be accepted. */
+  readonly hasQueue?: boolean;
 }
 
 /** The server's processes, and all listeners of the machine. */
@@ -41,7 +43,8 @@ export interface Sockets {
 
 function listenerOf(line: string): Listener {
   const [, host = "", port = ""] = /(\S+):(\d+)\s/.exec(line) ?? [];
-  return { host, port, pids: line.match(/(?<=pid=)\d+/g) ?? [], program: /\(\("([^"]*)"/.exec(line)?.[1] };
+  const pids = line.match(/(?<=pid=)\d+/g) ?? [];
+  return { host, port, pids, program: /\(\("([^"]*)"/.exec(line)?.[1], hasQueue: /^LISTEN\s+[1-9]/.test(line) };
 }
 
 /** Undefined if the server is not running or its sockets are not visible, as without `ss`. */

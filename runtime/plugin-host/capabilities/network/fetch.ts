@@ -5,7 +5,7 @@ import { type LookupFunction, Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { AgentError, type FetchOptions, type FetchResult, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
-import { withDeadline } from "../../../os/deadline.ts";
+import { unlessAborted, withDeadline } from "../../../os/deadline.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
 import { grantsForUrl, resolveGranted } from "./names.ts";
@@ -99,13 +99,15 @@ export async function fetchBuffered(
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
     try {
-      const response = await loaded.request(url, {
+      const request = loaded.request(url, {
         method: options.method ?? "GET",
         headers: { ...options.headers },
         body: options.body ?? null,
         signal: limited,
         ...given({ dispatcher }),
       });
+      // undici ignores the signal while it connects, as to a server whose queue is full.
+      const response = await unlessAborted(request, limited);
       return {
         status: response.statusCode,
         headers: plainHeaders(response.headers),
