@@ -21,6 +21,7 @@ import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
+import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
@@ -57,6 +58,7 @@ import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
 import { realTimers } from "./os/timers.ts";
 import { buildVersion, releaseVersion } from "./os/version.ts";
+import { watchNetwork } from "./os/watch/network.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
@@ -284,6 +286,16 @@ function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, ne
   return stop;
 }
 
+/** Returns a function that stops it. */
+function followCarriers({ self }: NodeConfig, host: NodeHost): () => void {
+  const carriers = new Carriers({ self, host, network: watchNetwork, timers: realTimers, moment: momentNow });
+  const stopListening = host.events.listen({ event: () => undefined, changed: () => carriers.changed() });
+  return () => {
+    stopListening();
+    carriers.close();
+  };
+}
+
 interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
@@ -353,7 +365,7 @@ async function assemble(
     log: ({ level, text, plugin, resource }) => log.write(level, text, { plugin, resource }),
     onEvent: (event) => host.emit(event),
     onAttribute: (name, value, dampeningMs) => host.attribute(name, value, dampeningMs),
-    onRecheck: (resource, afterMs) => host.agents.recheck(resource, afterMs),
+    onRecheck: (resource, afterMs, isEvent) => host.agents.recheck(resource, afterMs, isEvent),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster: clusterView(machine, losses),
   });
@@ -391,7 +403,10 @@ async function assemble(
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();
-  closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
+  closers.push(
+    watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }),
+    followCarriers(config, host),
+  );
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
   const text = `Node ${self.name} of cluster ${config.cluster} has started in ${Math.round(nowMs() - start.startedMs)} ms (Systole ${here.version}).`;
   log.write("info", text, { code: "started", ...here });

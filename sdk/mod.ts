@@ -106,6 +106,7 @@ export {
   type TransportViewSink,
 } from "./transport.ts";
 export { Type } from "./type.ts";
+export type { Watch } from "./watch.ts";
 
 /** The kinds of plugin. */
 export type PluginKind = "resource-agent" | "fence-device" | "alert" | "arbiter" | "transport";

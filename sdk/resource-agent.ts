@@ -4,6 +4,7 @@ import type { Static, TObject } from "typebox";
 import type { CloneInstance, Context } from "./context.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
+import type { Watch } from "./watch.ts";
 
 /**
  * The result of `monitor`. `stopped` means cleanly stopped, with nothing left behind. A partly running or unhealthy service is `failed`, with a
@@ -99,6 +100,11 @@ export interface ResourceAgentSpec<
   readonly exclusive?: Exclusive;
   /** Reads the state, without side effects. Called on every node; returns `stopped` where the software is not installed. */
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
+  /**
+   * Lists what the node should watch while the service runs: a change triggers the recurring monitor at once. `ctx.daemon` is watched without this. Called
+   * after a monitor has found the service running: first, and again after each event or change. Changes no state.
+   */
+  watch?(ctx: Context<Static<Schema>, P>): Promise<readonly Watch[]>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /**

@@ -16,9 +16,6 @@ import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
 import { untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
-/** A misconfigured program usually exits at once. This is within the second for which a waiting command observes a start. */
-const EARLY_MONITOR_MS = 750;
-
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
 
 function readLimits(text: string): ProcessLimits {
@@ -88,7 +85,6 @@ export default defineResourceAgent({
     limits: ["*"],
     net: ["{readyUrl}"],
     write: ["{logFile}"],
-    schedule: true,
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   // Nothing tells a program that leaves connections waiting from one that hangs.
@@ -98,7 +94,7 @@ export default defineResourceAgent({
       ctx.params.readyUrl,
       async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, portsOf(ctx.params.readyUrl))),
     ),
-  async start({ daemon, fetch, params, remainingMs, schedule, sleep }) {
+  async start({ daemon, fetch, params, remainingMs, sleep }) {
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
       env: readEnvironment(params.environment),
@@ -108,7 +104,6 @@ export default defineResourceAgent({
       ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
     });
     if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
-    await schedule.recheck(EARLY_MONITOR_MS);
   },
   async stop({ daemon, params }) {
     const { stopSignal: signal, killAfter } = params;

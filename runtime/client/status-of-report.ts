@@ -1,7 +1,9 @@
 // Derives the cluster status from a node's report.
 
 import { given } from "../kernel/objects.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
 import { momentAt } from "../model/cib/moment.ts";
+import { sharedAddresses } from "../model/cib/virtual-ips.ts";
 import { failedFences } from "../model/status/risks.ts";
 import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
@@ -38,7 +40,12 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     ...(report.transition === undefined ? {} : { transition: transitionOf(report.transition) }),
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(overdueCall)],
     plugins: pluginsOf(report),
-    problems: [...problemsOf(report), ...sharedPlugs(report.cib, moment, names), ...pluginProblems(report)],
+    problems: [
+      ...problemsOf(report),
+      ...sharedPlugs(report.cib, moment, names),
+      ...sharedAddresses(configurationAt(report.cib, moment)),
+      ...pluginProblems(report),
+    ],
   };
   const status = yield* statusSteps(report.cib, report.standing, extras);
   return {

@@ -28,8 +28,8 @@ export class AgentLink {
   }
 
   /** Brings the next recurring monitor forward. */
-  recheck(resource: string, afterMs: number): void {
-    this.#input({ type: "recheck", resource, afterMs });
+  recheck(resource: string, afterMs: number, isEvent = false): void {
+    this.#input({ type: "recheck", resource, afterMs, isEvent });
   }
 
   #submit(id: string, input: NodeInput): Promise<RequestOutcome> {

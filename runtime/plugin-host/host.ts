@@ -19,6 +19,7 @@ import type { InstanceDeps } from "./calls/instance.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { deferringStartup } from "./calls/startup.ts";
+import { Watches } from "./calls/watches.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
@@ -158,9 +159,10 @@ function agentPlanner(
   plugins: Pick<PluginPool, "load">,
   classes: Readonly<Record<string, AgentClass>>,
   deps: InstanceDeps,
+  watches: Watches,
   onCall: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
-  const agents = new AgentCalls(plugins, deps, new ScriptAgents(classes, deps));
+  const agents = new AgentCalls(plugins, deps, new ScriptAgents(classes, deps), watches);
   return (call) => {
     onCall(call);
     return agents.plan(call);
@@ -269,8 +271,9 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const devices = openDevices(fenceAgents, plugins, deps);
   const arbiter = new ArbiterCalls(options.arbiter, plugins, deps);
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
+  const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
   const planners: Planners = {
-    "resource-agent": agentPlanner(plugins, resourceClasses, deps, (call) => probes.noteAgent(call)),
+    "resource-agent": agentPlanner(plugins, resourceClasses, deps, watches, (call) => probes.noteAgent(call)),
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
@@ -307,6 +310,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
+      watches.close();
       reports.close();
       closing.abort();
       await dropIns.close();

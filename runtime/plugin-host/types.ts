@@ -121,8 +121,8 @@ export interface PluginHostOptions {
    * with a sentence, without quorum and when the outcome is unknown.
    */
   readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
-  /** Requests the instance's next recurring monitor after this time (at least 100 ms), unless it is due earlier. */
-  readonly onRecheck?: (resource: string, afterMs: number) => void;
+  /** Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is due earlier. */
+  readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
 }
 
 /** The process state of a plugin in use. */

@@ -180,6 +180,8 @@ export interface Recheck {
   readonly type: "recheck";
   readonly resource: string;
   readonly afterMs: number;
+  /** Something that the agent watches has changed. Such requests have their own backoff, so they need no minimum pause. */
+  readonly isEvent?: boolean;
 }
 
 /** An event for the log, `status` and the live view. */

@@ -95,6 +95,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "plugins in processes of their own: start, memory, round trip, CPU time of a monitor, in Deno, in Node and inside [--seconds N]",
     run: async (options) => (await import("./sandbox.ts")).benchSandbox(options),
   },
+  recovery: {
+    summary:
+      "the gap for a client when nginx is killed, or the service cable is pulled; Pacemaker and keepalived beside it [--runs N] [--alone]",
+    run: async (options) => (await import("./recovery.ts")).benchRecovery(options),
+  },
   scheduler: {
     summary:
       "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--passes N] [--no-growth]",

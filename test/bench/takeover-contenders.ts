@@ -21,6 +21,18 @@ export interface Contender {
   repair(): Promise<void>;
 }
 
+/** Where the clients reach the service. */
+export interface Site {
+  readonly address: string;
+  readonly device: string;
+  /** Adds the interface to the machines. */
+  connect?(lab: Testbed): Promise<void>;
+  /** keepalived checks that nginx runs, with a script at its default interval. */
+  readonly tracksNginx?: boolean;
+}
+
+const ON_CLUSTER_LINK: Site = { address: VIRTUAL_IP, device: "eth0" };
+
 /** Corosync's own default, which it raises by 650 ms for a third node. */
 const DEFAULT_TOKEN_MS = 3_000;
 /** The backup that takes over has keepalived's default priority. */
@@ -30,16 +42,28 @@ const VRRP_INTERVALS = 3 + (256 - VRRP_PRIORITIES.n1) / 256;
 
 const NGINX_SITE = `server { listen ${PORT}; access_log off; return 200 $hostname; }`;
 
-async function startMachines(scope: Scope, manager: Manager, upOptions: readonly string[]): Promise<Testbed> {
+async function startMachines(
+  scope: Scope,
+  manager: Manager,
+  upOptions: readonly string[],
+  site: Site,
+): Promise<Testbed> {
   const lab = await Testbed.boot(scope, manager, upOptions);
+  await site.connect?.(lab);
   for (const node of NODES)
     await lab.sh(node, `mkdir -p /var/log/nginx; echo '${NGINX_SITE}' >/etc/nginx/conf.d/takeover.conf`);
   return lab;
 }
 
-function primitive(id: string, agent: string, parameters: Readonly<Record<string, string>>, interval: string): string {
+function primitive(
+  id: string,
+  agent: string,
+  parameters: Readonly<Record<string, string>>,
+  interval: string,
+  meta = "",
+): string {
   const monitor = `<op id="${id}-monitor" name="monitor" interval="${interval}"/>`;
-  return `<primitive id="${id}" ${agent}><instance_attributes id="${id}-i">${pairs(id, parameters)}</instance_attributes><operations>${monitor}</operations></primitive>`;
+  return `<primitive id="${id}" ${agent}>${meta}<instance_attributes id="${id}-i">${pairs(id, parameters)}</instance_attributes><operations>${monitor}</operations></primitive>`;
 }
 
 /** The XML of the primitives with these ids. */
@@ -79,14 +103,27 @@ async function manage(scope: Scope, lab: Testbed, layout: Layout, primitives: Pr
   };
 }
 
-export async function startSystole(scope: Scope, layout: Layout, detectionMs: number): Promise<Contender> {
-  const lab = await startMachines(scope, "systole", ["--detection-timeout", `${detectionMs}ms`]);
+export async function startSystole(
+  scope: Scope,
+  layout: Layout,
+  detectionMs: number,
+  site = ON_CLUSTER_LINK,
+): Promise<Contender> {
+  const lab = await startMachines(scope, "systole", ["--detection-timeout", `${detectionMs}ms`], site);
   const { address, ...login } = BMC;
   const bmc = { addresses: address, ...login, cipherSuite: "3", pcmk_host_map: `${VICTIM}:${address}` };
   const agent = (type: string) => `class="ocf" provider="systole" type="${type}"`;
+  // As `resource create` sets it.
+  const meta = `<meta_attributes id="address-m">${pairs("address-m", { "follow-carrier": "true" })}</meta_attributes>`;
   const contender = await manage(scope, lab, layout, {
     bmc: primitive("bmc", 'class="stonith" type="systole:ipmi"', bmc, "60s"),
-    address: primitive("address", agent("ip-address"), { address: `${VIRTUAL_IP}/24`, device: "eth0" }, "10s"),
+    address: primitive(
+      "address",
+      agent("ip-address"),
+      { address: `${site.address}/24`, device: site.device },
+      "10s",
+      meta,
+    ),
     web: primitive("web", agent("nginx"), { url: `http://127.0.0.1:${PORT}/` }, "10s"),
   });
   const events: ClusterEvent[] = [];
@@ -99,33 +136,35 @@ export async function startSystole(scope: Scope, layout: Layout, detectionMs: nu
 }
 
 /** With a detection time, the fence agent also loses its pause of 2 s after each switch, which a simulated BMC does not need. */
-export async function startPacemaker(scope: Scope, detectionMs?: number): Promise<Contender> {
+export async function startPacemaker(scope: Scope, detectionMs?: number, site = ON_CLUSTER_LINK): Promise<Contender> {
   const isTuned = detectionMs !== undefined;
   const token = ["--token", `${detectionMs ?? DEFAULT_TOKEN_MS}`, ...(isTuned ? ["--token-coefficient", "0"] : [])];
-  const lab = await startMachines(scope, "pacemaker", token);
+  const lab = await startMachines(scope, "pacemaker", token, site);
   const { address, ...login } = BMC;
   const bmc = { ip: address, ...login, lanplus: "1", cipher: "3", pcmk_host_list: VICTIM };
   const agent = (type: string) => `class="ocf" provider="heartbeat" type="${type}"`;
   return await manage(scope, lab, "group", {
     bmc: primitive("bmc", 'class="stonith" type="fence_ipmilan"', isTuned ? { ...bmc, power_wait: "0" } : bmc, "60s"),
-    address: primitive("address", agent("IPaddr2"), { ip: VIRTUAL_IP, cidr_netmask: "24", nic: "eth0" }, "10s"),
+    address: primitive("address", agent("IPaddr2"), { ip: site.address, cidr_netmask: "24", nic: site.device }, "10s"),
     web: primitive("web", agent("nginx"), {}, "10s"),
   });
 }
 
 /** As is usual with keepalived, nginx runs on all machines all the time. Intervals below a second need VRRP 3, which counts hundredths. */
-export async function startKeepalived(scope: Scope, detectionMs?: number): Promise<Contender> {
-  const lab = await startMachines(scope, "pacemaker", ["--no-pacemaker"]);
+export async function startKeepalived(scope: Scope, detectionMs?: number, site = ON_CLUSTER_LINK): Promise<Contender> {
+  const lab = await startMachines(scope, "pacemaker", ["--no-pacemaker"], site);
+  const script = site.tracksNginx ? 'vrrp_script web {\nscript "/usr/bin/pidof nginx"\n}\n' : "";
   const timing =
     detectionMs === undefined ? "" : `version 3\nadvert_int ${(detectionMs / VRRP_INTERVALS / 1_000).toFixed(2)}`;
   const launch = async (node: (typeof NODES)[number]): Promise<void> => {
-    const configuration = `vrrp_instance site {
-interface eth0
+    const configuration = `${script}vrrp_instance site {
+interface ${site.device}
 virtual_router_id 1
 priority ${VRRP_PRIORITIES[node]}
 ${timing}
+${script && "track_script {\nweb\n}"}
 virtual_ipaddress {
-${VIRTUAL_IP}/24
+${site.address}/24
 }
 }`;
     // The lab's machines boot with Corosync.

@@ -48,9 +48,13 @@ function spawnOnSwitch(
 }
 
 /** Sends requests until it is stopped. The list of answers grows. */
-export function startClient(scope: Scope, lab: Testbed): { readonly answers: readonly Answer[]; stop(): void } {
+export function startClient(
+  scope: Scope,
+  lab: Testbed,
+  address = VIRTUAL_IP,
+): { readonly answers: readonly Answer[]; stop(): void } {
   const program = [process.execPath, "--import", "tsx", join(import.meta.dirname, "takeover-client.ts")];
-  const child = spawnOnSwitch(scope, lab, ...program, VIRTUAL_IP, `${PORT}`, `${REQUEST_INTERVAL_MS}`);
+  const child = spawnOnSwitch(scope, lab, ...program, address, `${PORT}`, `${REQUEST_INTERVAL_MS}`);
   const answers: Answer[] = [];
   createInterface(child.stdout).on("line", (line) => {
     const [epochMs, node = ""] = line.split(" ");

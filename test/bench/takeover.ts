@@ -14,8 +14,8 @@ import { numberOption } from "./options.ts";
 import { type Contender, type Layout, startKeepalived, startPacemaker, startSystole } from "./takeover-contenders.ts";
 import { type Answer, REQUEST_INTERVAL_MS, startClient, VICTIM } from "./takeover-devices.ts";
 
-const PROGRAMS = { nginx: "nginx-light", arping: "iputils-arping", ipmi_sim: "openipmi" };
-const PEER_PROGRAMS = {
+export const PROGRAMS = { nginx: "nginx-light", arping: "iputils-arping", ipmi_sim: "openipmi" };
+export const PEER_PROGRAMS = {
   pacemakerd: "pacemaker",
   corosync: "corosync",
   "/usr/lib/ocf/resource.d/heartbeat/IPaddr2": "resource-agents",
@@ -23,7 +23,7 @@ const PEER_PROGRAMS = {
   ipmitool: "ipmitool",
   keepalived: "keepalived",
 };
-const DEFAULT_DETECTION_MS = 1_000;
+export const DEFAULT_DETECTION_MS = 1_000;
 /** The client also runs this long before and after the gap: a second gap belongs to the same event. */
 const SETTLE_MS = 1_000;
 /** The longest interval between heartbeats among the contenders. The cut comes at a random moment in it. */
@@ -136,7 +136,7 @@ function compare(results: readonly Result[]): void {
 }
 
 /** Like `Promise.all`, but a failure waits for the others, so that none starts a machine after the cleanup. */
-async function together<Result>(works: readonly Promise<Result>[]): Promise<Result[]> {
+export async function together<Result>(works: readonly Promise<Result>[]): Promise<Result[]> {
   await Promise.allSettled(works);
   return await Promise.all(works);
 }

@@ -10,7 +10,6 @@ import httpCheck from "../../plugins/agents/http-check.ts";
 import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
-import processAgent from "../../plugins/agents/process.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
@@ -94,13 +93,6 @@ test("http-check accepts only the expected response", async () => {
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
   assert.notEqual(await monitorWith(failing, { tries: 2 }), "running");
   assert.equal(await monitorWith(failing, { tries: 3 }), "running");
-});
-
-test("process requests a monitor within a second of its start", async () => {
-  const world = createFakeWorld();
-  const params = { program: "server", arguments: [], directory: "/", environment: [], killAfter: 5_000 };
-  await processAgent.spec.start(world.context({ ...params, stopSignal: "SIGTERM" as const }));
-  assert.ok(world.rechecks.some((afterMs) => afterMs < 1_000));
 });
 
 test("ping counts the reachable hosts, and removes its attribute", async () => {

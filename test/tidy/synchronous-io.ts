@@ -51,6 +51,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/processes/proc.ts",
     "os/programs/user.ts",
     "os/scheduling-priority.ts",
+    "os/watch/units.ts",
     "plugin-host/classes/systemd-units.ts",
     "plugin-host/corosync/disconnect.ts",
   ],

@@ -81,6 +81,7 @@ export default defineResourceAgent({
     const what = `${renamedFrom} of ${own.source}, which is mounted on ${own.directory}, was renamed to ${own.root}`;
     return { state: "running", degraded: `${what}. The next start will not mount it. Rename it back, or restart.` };
   },
+  watch: async (ctx) => [{ mount: (await locate(ctx)).directory }],
   async start(ctx) {
     const located = await locate(ctx);
     const mount = located.own ?? (await mountDevice(ctx, located));

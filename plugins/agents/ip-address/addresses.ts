@@ -43,3 +43,7 @@ export function canonicalAddress(address: string): string {
   const all = [...groups(head), ...Array.from({ length: Math.max(0, missing) }, () => "0"), ...groups(tail)];
   return all.map((group) => group.replace(/^0+(?=.)/, "")).join(":");
 }
+
+export function ofVersion(addresses: readonly Address[], wanted: 4 | 6): readonly Address[] {
+  return addresses.filter(({ version }) => version === wanted);
+}

@@ -25,16 +25,23 @@ function flagsOf({ isSource }: Version6): readonly string[] {
   return isSource ? [] : ["preferred_lft", "0"];
 }
 
-/** Adds IPv6 addresses that are usable at once, and advertises each several times. Resolves with the reason if they were not advertised. */
-export async function addVersion6(link: Link, addresses: readonly Version6[]): Promise<string | undefined> {
+/** Adds IPv6 addresses that are usable at once, and advertises each several times. Resolves with the reason if they were not advertised. They are added after `ready`. */
+export async function addVersion6(
+  link: Link,
+  addresses: readonly Version6[],
+  ready: Promise<void>,
+): Promise<string | undefined> {
   const { run, device } = link;
   if (addresses.length === 0) return undefined;
   const problem = await advertising(link, async () => {
+    await ready;
     for (const one of addresses) await add(run, one.address, device, flagsOf(one));
     for (let sent = 1; sent < BURST; sent += 1) await addAgain(link, addresses);
   });
-  if (problem !== undefined)
-    for (const one of addresses) await add(run, one.address, device, [...flagsOf(one), "nodad"]);
+  if (problem === undefined) return undefined;
+
+  await ready;
+  for (const one of addresses) await add(run, one.address, device, [...flagsOf(one), "nodad"]);
   return problem;
 }
 

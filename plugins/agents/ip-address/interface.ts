@@ -14,6 +14,8 @@ export interface Present {
 
 /** The relevant part of `ip -j address show`. */
 export interface Interface {
+  /** Its main name. `ip` also knows it by alternative names, which arping and sysctl do not. */
+  readonly name: string;
   readonly up: boolean;
   /** False for loopback and tunnels, which need no announcements. */
   readonly hasNeighbours: boolean;
@@ -45,6 +47,7 @@ export async function readInterface(run: Run, device: string): Promise<Interface
   const found = list(shown).find((one) => member(one, "ifname") === device) ?? list(shown)[0];
   const flags = list(member(found, "flags"));
   return {
+    name: String(member(found, "ifname") ?? device),
     up: flags.includes("UP"),
     hasNeighbours: !flags.includes("NOARP") && !flags.includes("LOOPBACK"),
     carrier: !flags.includes("NO-CARRIER"),
@@ -59,6 +62,23 @@ export async function readInterface(run: Run, device: string): Promise<Interface
 }
 
 type Prefixed = Pick<Address, "local" | "prefix">;
+
+export interface Listed {
+  readonly name: string;
+  readonly addresses: readonly Prefixed[];
+}
+
+/** The brief form keeps the output of a host with thousands of interfaces within its limit. */
+export async function listInterfaces(run: Run): Promise<readonly Listed[]> {
+  const shown: unknown = JSON.parse((await run("ip", ["-j", "-br", "address", "show"])).stdout);
+  return list(shown).map((entry) => ({
+    name: String(member(entry, "ifname")),
+    addresses: list(member(entry, "addr_info")).map((info) => ({
+      local: String(member(info, "local")),
+      prefix: Number(member(info, "prefixlen")),
+    })),
+  }));
+}
 
 /** Ignores spelling and prefix length. */
 export function isSame(one: Prefixed, other: Prefixed): boolean {

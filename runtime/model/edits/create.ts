@@ -4,8 +4,10 @@ import { childNamed, type Element, element, withChildren } from "../../kernel/ci
 import type { CibEdit } from "../../kernel/messages.ts";
 import { agentOf } from "../cib/resources.ts";
 import { RESOURCES } from "../cib/sections.ts";
+import { IP_ADDRESS_AGENT } from "../cib/virtual-ips.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import { didYouMean } from "../nearest.ts";
+import { FOLLOW_CARRIER } from "../records/carrier.ts";
 import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
 import { parseIntervalMs } from "../values/duration.ts";
@@ -115,6 +117,10 @@ function isCloneMeta(name: string, { cloneMeta = {} }: NewResource): boolean {
 function primitiveOf(request: NewResource, operations: readonly Element[], fresh: (wanted: string) => string): Element {
   const { id, agent, params, clone, disabled } = request;
   const own = request.meta.filter(([name]) => clone === undefined || !isCloneMeta(name, request));
+  // Not the option's default, which would change what existing resources do.
+  const isVirtualIp = agentOf({ config: element("primitive", agent) }) === IP_ADDRESS_AGENT;
+  if (isVirtualIp && own.every(([name]) => name !== FOLLOW_CARRIER)) own.push([FOLLOW_CARRIER, "true"]);
+
   const meta = disabled
     ? [...own.filter(([name]) => name !== "target-role"), ["target-role", "Stopped"] as const]
     : own;

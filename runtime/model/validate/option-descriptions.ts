@@ -112,13 +112,17 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "container-attribute-target": IGNORED,
   critical: option("When it fails, the resources grouped or colocated with it move too.", "true"),
   "failure-timeout": option("Failures expire after this time; 0: never.", "0"),
+  "follow-carrier": option("For a virtual IP: it prefers the nodes on which its link has a carrier.", "false"),
   "globally-unique": option("For a clone: the instances do different things.", "false"),
   interleave: option("For a clone: an instance waits only for what it needs on its own node.", "false"),
   "is-managed": option("The cluster starts and stops it (systole resource manage).", "true"),
   maintenance: option("Neither start, stop nor monitor it.", "false"),
   "master-max": aliasOf("promoted-max"),
   "master-node-max": aliasOf("promoted-node-max"),
-  "migration-threshold": option("The number of failures after which it is banned from a node.", "INFINITY"),
+  "migration-threshold": option(
+    "The number of failures after which it is banned from a node. If it is not set, a crash loop moves it.",
+    "INFINITY",
+  ),
   "multiple-active": option(
     "What to do if it runs twice: stop_start, stop_only, stop_unexpected or block.",
     "stop_start",

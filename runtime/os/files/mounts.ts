@@ -68,6 +68,10 @@ function nearestReal(path: string): string {
 
 const ownTable = (): string => procText("self/mountinfo") ?? "";
 
+export function mountPoints(): ReadonlySet<string> {
+  return new Set(parseMounts(ownTable()).map(({ point }) => point));
+}
+
 export class Mounts {
   readonly #readTable: () => string;
   readonly #ownDevices: ReadonlySet<string>;

@@ -2,10 +2,14 @@
 // and hands it to a plugin or a script.
 
 import { AgentError } from "../../../sdk/mod.ts";
+import { parseWatches, type Watch } from "../../../sdk/watch.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { type Dispatch, Dispatcher } from "../../services/start-records/dispatcher.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
+import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
@@ -14,13 +18,18 @@ import type { InstanceDeps } from "./instance.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { repeatedAfterSpawnerLoss } from "./spawner-loss.ts";
 import { openStartRecords } from "./started.ts";
+import type { Watched, Watches } from "./watches.ts";
 
 /** Runs the agents of the built-in classes. */
 export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
   /** Rejects with AgentError if the agent cannot run here. */
   run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome>;
+  watchesOf(resource: AgentCall["resource"]): readonly Watch[];
 }
+
+/** Verbs after which the service is not meant to run here. */
+const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo", "release"]);
 
 export class AgentCalls {
   readonly #deps: InstanceDeps;
@@ -28,16 +37,19 @@ export class AgentCalls {
   readonly #dispatcher: Dispatcher;
   readonly #plugins: PluginAgents;
   readonly #scripts: ScriptRunner | undefined;
+  readonly #watches: Watches | undefined;
   readonly #secrets = new ResourceSecrets();
   /** The missing secret that was last reported as an event, by resource. */
   readonly #warnings = new Map<string, string>();
+  readonly #warnedOfWatch = new Set<string>();
 
-  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner) {
+  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {
     this.#deps = deps;
     this.#records = openStartRecords(deps.states);
     this.#dispatcher = new Dispatcher(this.#records, (resource) => deps.cluster?.operationParameters?.(resource));
     this.#plugins = new PluginAgents(plugins, deps);
     this.#scripts = scripts;
+    this.#watches = watches;
   }
 
   /** Whether the resource was started or found here, and not seen stopped since. */
@@ -64,6 +76,8 @@ export class AgentCalls {
     const { id } = call.resource;
     const endsMs = performance.now() + call.timeoutMs;
     const hadFailedReload = this.#records.of(id)?.failedReload !== undefined;
+    if (ENDING.has(call.verb)) this.#watches?.end(id);
+    else if (call.verb !== "monitor" && call.verb !== "notify") this.#watches?.invalidate(id);
 
     let step = steps.next();
     while (step.done !== true) {
@@ -83,6 +97,7 @@ export class AgentCalls {
 
     // Most resources are probed once on most nodes, and never called again.
     if (!this.#records.mayRun(id)) {
+      this.#watches?.end(id);
       this.#plugins.forget(id);
       this.#secrets.forget(id);
       this.#warnings.delete(id);
@@ -99,9 +114,11 @@ export class AgentCalls {
         throw new AgentError("not-installed", `${resource.id}: ${missing}`);
       this.#warnOfSecret(resource.id, missing);
 
-      const attempt = isNative(resource)
+      const { listWatches, ...attempt } = isNative(resource)
         ? await this.#plugins.run(invocation, resolved, lifetime, endsMs)
-        : { outcome: await this.#scriptsFor(resource).run(invocation, resolved, lifetime) };
+        : await this.#runScript(invocation, resolved, lifetime);
+      if (invocation.call.verb === "monitor" && readingOf(attempt.outcome) === "active")
+        await this.#watch(resource, listWatches, lifetime);
       if (missing === undefined) return attempt;
 
       const isSecretOmitted = Object.keys(parameters).some((name) => !Object.hasOwn(resolved.given, name));
@@ -109,6 +126,41 @@ export class AgentCalls {
     } catch (error) {
       return { outcome: failureOutcome(error) };
     }
+  }
+
+  async #runScript(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime) {
+    const { resource } = invocation.call;
+    const scripts = this.#scriptsFor(resource);
+    const outcome = await scripts.run(invocation, resolved, lifetime);
+    return { outcome, listWatches: async () => scripts.watchesOf(resource) };
+  }
+
+  /** Never rejects: without its watches, a service is still polled. */
+  async #watch(resource: AgentCall["resource"], list: (() => Promise<unknown>) | undefined, lifetime: Lifetime) {
+    const { id } = resource;
+    const { daemons, onEvent } = this.#deps;
+    if (this.#watches?.isDue(id, daemons.has(id)) !== true) return;
+
+    let watched: Watched = { watches: [] };
+    let problem: string | undefined;
+    try {
+      if (daemons.has(id))
+        watched = { watches: [], daemon: (await daemons.of(id, lifetime).adopt()).identity ?? "ended" };
+      if (list !== undefined) watched = { ...watched, watches: parseWatches(await list()) };
+    } catch (error) {
+      problem = oneLine(errorText(error));
+    }
+    if (lifetime.isOver) return;
+
+    this.#watches.follow(id, watched);
+    if (problem === undefined) return;
+
+    // The next monitor tries again.
+    this.#watches.invalidate(id);
+    if (this.#warnedOfWatch.has(id)) return;
+    this.#warnedOfWatch.add(id);
+    const text = `The watch of ${agentName(resource)} has failed, so ${id} is only polled: ${problem}`;
+    onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
   }
 
   #scriptsFor(resource: AgentCall["resource"]): ScriptRunner {

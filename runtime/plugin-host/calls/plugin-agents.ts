@@ -53,6 +53,11 @@ export function failureOutcome(error: unknown): AgentOutcome {
   return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
 }
 
+export interface PluginAttempt extends Attempt {
+  /** Calls the agent's `watch`, within the same call. Absent if it has none. */
+  readonly listWatches?: () => Promise<unknown>;
+}
+
 interface BoundInstance {
   readonly instance: Instance;
   /** Why some parameters were left out. */
@@ -99,11 +104,11 @@ export class PluginAgents {
     resolved: ResolvedParameters<string>,
     lifetime: Lifetime,
     endsMs: number,
-  ): Promise<Attempt> {
+  ): Promise<PluginAttempt> {
     const { call, configured } = invocation;
     const { id, type } = call.resource;
     let bound: BoundInstance | undefined;
-    let attempt: Attempt;
+    let attempt: PluginAttempt;
     let reloads = false;
 
     try {
@@ -119,6 +124,8 @@ export class PluginAgents {
 
       const caller = instance.caller(lifetime, endsMs, call.intervalMs);
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
+      const listWatches = () =>
+        invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));
       const { reportProblem, ...result } = await performVerb({ manifest, invoke, redact: instance.redact }, call);
 
       if (reportProblem !== undefined) this.#warnOfReport(id, reportProblem);
@@ -126,6 +133,7 @@ export class PluginAgents {
         this.#deps.onAttribute(promotionAttribute(id), null);
       attempt = {
         ...result,
+        ...(manifest.functions.includes("watch") && { listWatches }),
         ...given({ changed: configured && (await changedNames(id, instance, manifest, configured)) }),
       };
     } catch (error) {

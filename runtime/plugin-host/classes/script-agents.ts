@@ -1,6 +1,7 @@
 // Runs resource agents through an `AgentClass`: one program per invocation, whose exit code is the result.
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -39,6 +40,8 @@ export interface AgentClass {
   /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
   interpret(result: RunResult, call: AgentCall): ScriptResult;
+  /** What to watch while a resource of this type runs. */
+  watchesOf?(type: string): readonly Watch[];
 }
 
 /** Bounds the script output in the log. */
@@ -59,6 +62,10 @@ export class ScriptAgents implements ScriptRunner {
 
   serves(resource: AgentCall["resource"]): boolean {
     return this.#classes.has(resource.class);
+  }
+
+  watchesOf(resource: AgentCall["resource"]): readonly Watch[] {
+    return this.#classes.get(resource.class)?.watchesOf?.(resource.type) ?? [];
   }
 
   async run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome> {

@@ -59,6 +59,7 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       const result = await unit.monitor();
       return result === "running" ? SUCCESS : { path, args: [], result };
     },
+    watchesOf: (type) => [{ unit: unitOf(type) }],
     interpret(result, { verb, resource }) {
       const unit = unitOf(resource.type);
       return verb === "monitor" ? monitorResult(result, unit) : actionResult(result, verb === "stop", unit);

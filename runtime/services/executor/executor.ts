@@ -120,7 +120,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#requests.add(input.request, nowMs);
         break;
       case "recheck":
-        this.#recheck(this.#resources.get(input.resource), input.afterMs, nowMs);
+        this.#timetable.request(this.#resources.get(input.resource), input, nowMs);
         break;
       case "plugin-outcome":
         this.#outcome(input.id, input.kind === "fence-device" ? checkOutcome(input.outcome) : input.outcome, nowMs);
@@ -261,13 +261,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
   }
 
-  /** Also applies to a monitor that is running now, or is not scheduled yet. */
-  #recheck(managed: ResourceState | undefined, afterMs: number, nowMs: number): void {
-    if (managed === undefined) return;
-    managed.recheckAtMs = Math.min(managed.recheckAtMs ?? Infinity, nowMs + afterMs);
-    this.#timetable.recheck(managed, nowMs);
-  }
-
   #cancel(resource: string, operationKey: string, nowMs: number): void {
     const managed = this.#resources.get(resource);
     if (managed === undefined || !managed.recurring.has(operationKey)) return;
@@ -322,7 +315,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (managed.awaited?.id === id) {
       managed.awaited = undefined;
       // Monitor soon, so that the status shows the action's effect.
-      if (this.#requests.outcome(id, outcome) === "action") this.#recheck(managed, 0, nowMs);
+      if (this.#requests.outcome(id, outcome) === "action") this.#timetable.request(managed, { afterMs: 0 }, nowMs);
       return;
     }
     const { running } = managed;
@@ -367,7 +360,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
       managed.latest = waiting.operation;
-      if (waiting.recurring) managed.recheckAtMs = undefined;
+      if (waiting.recurring) Object.assign(managed, { recheckAtMs: undefined, eventAtMs: undefined });
       const { observed } = managed;
       // The action invalidates the observed state.
       if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.observed = undefined;

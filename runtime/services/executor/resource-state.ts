@@ -43,6 +43,8 @@ export interface ResourceState {
   readonly recurring: Map<string, Recurring>;
   /** The agent wants its next recurring monitor by then. */
   recheckAtMs: number | undefined;
+  /** The same, for an event. */
+  eventAtMs: number | undefined;
   latest: Operation | undefined;
   observed: Observation | undefined;
   promoted: boolean;
@@ -60,6 +62,7 @@ export function newResourceState(id: string): ResourceState {
     awaited: undefined,
     recurring: new Map(),
     recheckAtMs: undefined,
+    eventAtMs: undefined,
     latest: undefined,
     observed: undefined,
     promoted: false,

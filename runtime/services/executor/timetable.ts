@@ -1,6 +1,7 @@
 // Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
 // time start together, and stay aligned from then on.
 
+import type { Recheck } from "../messages.ts";
 import { isNative } from "./ocf.ts";
 import type { Recurring, ResourceState } from "./resource-state.ts";
 
@@ -42,11 +43,20 @@ export class Timetable {
     this.#waiting.splice(this.#dueBy(dueMs), 0, recurring);
   }
 
-  /** Moves the resource's most frequent monitor forward to the time that its agent requested. */
-  recheck({ recheckAtMs, recurring }: ResourceState, nowMs: number): void {
-    if (recheckAtMs === undefined) return;
+  /** Also applies to a monitor that is running now, or is not scheduled yet. */
+  request(managed: ResourceState | undefined, { afterMs, isEvent }: Omit<Recheck, "type" | "resource">, nowMs: number) {
+    if (managed === undefined) return;
+    const kind = isEvent === true ? "eventAtMs" : "recheckAtMs";
+    managed[kind] = Math.min(managed[kind] ?? Infinity, nowMs + afterMs);
+    this.recheck(managed, nowMs);
+  }
+
+  /** Moves the resource's most frequent monitor forward to the time that was requested. */
+  recheck({ recheckAtMs = Infinity, eventAtMs = Infinity, recurring }: ResourceState, nowMs: number): void {
+    const dueMs = Math.min(Math.max(recheckAtMs, nowMs + MIN_RECHECK_PAUSE_MS), Math.max(eventAtMs, nowMs));
+    if (dueMs === Infinity) return;
+
     const [first] = [...recurring.values()].sort((a, b) => a.operation.intervalMs - b.operation.intervalMs);
-    const dueMs = Math.max(recheckAtMs, nowMs + MIN_RECHECK_PAUSE_MS);
     if (first === undefined || first.dueMs <= dueMs || !this.#waiting.includes(first)) return;
     this.schedule(first, dueMs);
     first.isRecheck = true;

@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { crashesAttribute, nextCrashes } from "../../../model/records/crash-loop.ts";
 import { attributeEdit, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import {
   entryIds,
@@ -111,6 +112,12 @@ export function failureEdits(
     const next = value === "INFINITY" || count === "INFINITY" ? "INFINITY" : `${Number(count ?? 0) + 1}`;
     edits.push(attributeEdit(cib, nodeId, `fail-count-${suffix}`, next));
   }
+  if (!context.ignored && operation.intervalMs > 0) {
+    const name = crashesAttribute(operation.resource.id);
+    const sinceSeconds = count === undefined ? undefined : context.nowEpochSeconds - Number(last);
+    const crashes = nextCrashes(transientAttribute(cib, nodeId, name), sinceSeconds, operation.intervalMs);
+    edits.push(attributeEdit(cib, nodeId, name, crashes));
+  }
   edits.push(attributeEdit(cib, nodeId, `last-failure-${suffix}`, `${context.nowEpochSeconds}`));
   return edits.filter((edit) => edit !== undefined);
 }
@@ -131,7 +138,7 @@ export function clearFailureEdits(
   const edits: CibEdit[] = [];
   for (const pair of transientPairs(cib, nodeId)) {
     const name = pair.attributes["name"] ?? "";
-    const match = /^(?:fail-count|last-failure)-([^#]+)(?:#(.*))?$/.exec(name);
+    const match = /^(?:fail-count|last-failure|systole-crashes)-([^#]+)(?:#(.*))?$/.exec(name);
     if (match === null || (resource !== undefined && match[1] !== resource)) continue;
     if (operation !== undefined && match[2] !== operation) continue;
     const edit = attributeEdit(cib, nodeId, name, null);

@@ -26,6 +26,9 @@ export interface Settings {
   readonly stickiness: number;
   /** INFINITY if there is none. */
   readonly migrationThreshold: number;
+  /** No migration-threshold is set, not even INFINITY. */
+  readonly avoidsCrashLoops: boolean;
+  readonly followsCarrier: boolean;
   /** 0: failures never expire. */
   readonly failureTimeoutMs: number;
   readonly multipleActive: "stop_start" | "stop_only" | "block" | "stop_unexpected";

@@ -1,5 +1,6 @@
 // The meaning of meta attributes: a resource's settings and a clone's pool, with their defaults.
 
+import { FOLLOW_CARRIER } from "../../../model/records/carrier.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { INFINITY, leadingInteger, parseScore } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
@@ -43,6 +44,8 @@ export function settingsOf(environment: Environment, meta: Values, traits: Trait
     priority: score("priority") ?? 0,
     stickiness: score("resource-stickiness") ?? (traits.cloned === true ? 1 : 0),
     migrationThreshold: threshold > 0 ? threshold : INFINITY,
+    avoidsCrashLoops: !meta.has("migration-threshold"),
+    followsCarrier: isTrue(meta.get(FOLLOW_CARRIER)),
     failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
     multipleActive: choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? "stop_start",
     requires: requirementOf(environment, meta, traits),

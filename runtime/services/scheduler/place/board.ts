@@ -5,6 +5,7 @@ import { addScores } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
+import type { AversionTerm } from "./aversions.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
 import { unavailability } from "./nodes.ts";
 import type { Assignment, Term, Unavailability } from "./placement.ts";
@@ -36,11 +37,11 @@ export interface Board {
   closureTerms?: readonly Term[] | undefined;
 }
 
-export function openBoard(cluster: Cluster): Board {
+export function openBoard(cluster: Cluster, aversions: readonly AversionTerm[]): Board {
   const { nodes, definitions } = cluster;
   return {
     cluster,
-    standing: standingOf(cluster),
+    standing: standingOf(cluster, aversions),
     bonds: bondsOf(cluster),
     sheets: new Map(),
     assignments: new Map(),

@@ -5,6 +5,7 @@ import { isHalted } from "../observe/queries.ts";
 import type { Instance, Service } from "../observe/state.ts";
 import { placementProblems, toleratedNode } from "./accidents.ts";
 import { agendaOf, servicesByPrecedence } from "./agenda.ts";
+import { type AversionTerm, placeWithAversions } from "./aversions.ts";
 import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { choose } from "./choice.ts";
@@ -18,8 +19,13 @@ import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
 
+interface Round {
+  readonly board: Board;
+  readonly precedence: readonly Service[];
+}
+
 export function place(cluster: Cluster): Placement {
-  const { board, precedence } = placeAll(cluster);
+  const { board, precedence } = placeWithAversions(cluster, (aversions) => placeAll(cluster, aversions));
 
   const assignments = cluster.instances.map((instance) => {
     const assignment = board.assignments.get(instance) ?? NOWHERE;
@@ -30,10 +36,10 @@ export function place(cluster: Cluster): Placement {
 }
 
 /** In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round. */
-function placeAll(cluster: Cluster): { readonly board: Board; readonly precedence: readonly Service[] } {
+function placeAll(cluster: Cluster, aversions: readonly AversionTerm[]): Round {
   const banned = new Map<Party, Term>();
   for (;;) {
-    const board = openBoard(cluster);
+    const board = openBoard(cluster, aversions);
     for (const [party, term] of banned) add(sheetFor(board, party), term);
 
     const precedence = servicesByPrecedence(board);

@@ -1,5 +1,6 @@
 // The result of placement: each instance's node and role, with the terms that decided them.
 
+import type { CarrierState } from "../../../model/records/carrier.ts";
 import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
@@ -25,6 +26,9 @@ export type Source =
   | { readonly kind: "multiple-active"; readonly instance: Instance }
   /** The fail count has reached migration-threshold; the failure excludes the node; its recovery is to stay stopped. */
   | { readonly kind: "failures" | "excluding-failure" | "recovery"; readonly instance: Instance; readonly fact: Fact }
+  /** Aversions: `count` failures in a row, and the state of a virtual IP's link. */
+  | { readonly kind: "crash-loop"; readonly instance: Instance; readonly fact: Fact; readonly count: number }
+  | { readonly kind: "carrier"; readonly instance: Instance; readonly state: CarrierState }
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }
   | { readonly kind: "unavailable"; readonly state: Unavailability }

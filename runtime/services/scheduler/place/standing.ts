@@ -5,6 +5,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf, neverFences, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Location, Subject, TicketDependency } from "../compile/cluster.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import type { AversionTerm } from "./aversions.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
 import { choosersOf, currentNodeOf, isContent, isPromoted, leadsOf, type Party } from "./rows.ts";
@@ -19,7 +20,7 @@ export interface Standing {
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
 }
 
-export function standingOf(cluster: Cluster): Standing {
+export function standingOf(cluster: Cluster, aversions: readonly AversionTerm[]): Standing {
   const terms: Terms = new Map();
   const promotionTerms: Terms = new Map();
 
@@ -42,6 +43,8 @@ export function standingOf(cluster: Cluster): Standing {
   addNodeBans(cluster, terms);
   if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
+  for (const { instance, isForPromotion, term } of aversions)
+    append(isForPromotion ? promotionTerms : terms, instance, term);
   return { terms, promotionTerms };
 }
 

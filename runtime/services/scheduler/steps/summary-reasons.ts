@@ -142,6 +142,8 @@ const PLAIN_SOURCES: Partial<Record<Source["kind"], string>> = {
   failures: "failures",
   "excluding-failure": "failures",
   recovery: "failures",
+  "crash-loop": "a crash loop",
+  carrier: "a lost carrier",
   "shutdown-lock": "shutdown-lock",
   health: "node health",
   capacity: "lack of capacity",

@@ -49,6 +49,10 @@ class Clock {
     this.#perform(this.executor.step({ type: "operation", operation }, this.nowMs));
   }
 
+  recheck(resource: string, afterMs: number, isEvent: boolean): void {
+    this.#perform(this.executor.step({ type: "recheck", resource, afterMs, isEvent }, this.nowMs));
+  }
+
   #perform(effects: readonly ExecutorEffect[]): void {
     const made: AgentCall[] = [];
     for (const effect of effects) {
@@ -172,4 +176,21 @@ test("among many operations, the next of a resource begins at once, and each tha
   }
   assert.deepEqual(aborted, [...times.slice(1), 300]);
   assert.equal(executor.expectsManyResults, false);
+});
+
+test("an event brings one monitor forward without the pause of an agent's request", () => {
+  const clock = new Clock(true);
+  clock.add(monitor("web", 0));
+  clock.runTo(1_000);
+  clock.recheck("web", 0, true);
+  clock.runTo(2_000);
+  clock.recheck("web", 0, false);
+  clock.runTo(3_000);
+  clock.recheck("web", 4_000, true);
+  clock.runTo(20_000);
+
+  assert.deepEqual(
+    clock.calls.map(({ atMs }) => atMs),
+    [0, 1_000, 2_100, 7_000, 17_000],
+  );
 });

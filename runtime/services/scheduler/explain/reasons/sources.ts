@@ -78,6 +78,11 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   // The node
   unavailable: ({ cluster, node }, { state }) => unavailableReason(cluster, node, state),
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
+  carrier: ({ node }, { instance: { primitive }, state }) => {
+    const trouble = state === "down" ? "has no carrier" : "has recently lost its carrier";
+    const text = `the link of ${primitive.id} ${trouble} on ${node.name} (follow-carrier)`;
+    return cause("carrier", text, { resource: primitive.id, node });
+  },
   capacity: capacityReason,
   "base-score": ({ node, score }) =>
     cause("base-score", `the score of ${node.name} itself is ${formatScore(score)}`, { node, score }),
@@ -92,6 +97,10 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   stickiness: ({ node, score }) =>
     cause("stickiness", `it is on ${node.name} already (resource-stickiness ${formatScore(score)})`, { node, score }),
   failures: ({ cluster }, { instance, fact }) => failCountReason(cluster, instance, fact),
+  "crash-loop": (_, { instance: { primitive }, fact: { node }, count }) => {
+    const text = `${primitive.id} has failed on ${node.name} ${count} times in a row, so another node is preferred until a cleanup`;
+    return cause("failures", text, { resource: primitive.id, node, count });
+  },
   "excluding-failure": ({ node }, { fact }) => exclusionReason(fact, node),
   recovery: ({ node }, { fact }) => exclusionReason(fact, node),
   "shutdown-lock": ({ cluster }, { fact }) => lockReason(cluster, fact),
@@ -158,7 +167,15 @@ function bannedDependent({ decisions, node, score }: Context, dependent: Instanc
 }
 
 /** The bans that do not follow from another resource's place. */
-const INHERENT: ReadonlySet<Kind> = new Set(["location", "failures", "excluding-failure", "members-only", "opt-in"]);
+const INHERENT: ReadonlySet<Kind> = new Set([
+  "location",
+  "failures",
+  "excluding-failure",
+  "crash-loop",
+  "carrier",
+  "members-only",
+  "opt-in",
+]);
 
 function exclusionReason({ node: failedOn, excludes, failed }: Fact, node: Node): Reason {
   const failure = excludes?.failure ?? failed?.failure;

@@ -14,7 +14,13 @@ export const MAX_NODES = 4;
 const OBSTACLE_COST = 1_000_000;
 
 /** Reasons that no configuration change can fix. */
-const NODE_DOWN: ReadonlySet<string> = new Set(["node-offline", "node-unclean", "node-pending", "node-shutdown"]);
+const NODE_DOWN: ReadonlySet<string> = new Set([
+  "node-offline",
+  "node-unclean",
+  "node-pending",
+  "node-shutdown",
+  "carrier",
+]);
 /** Codes of bans that last until a cleanup. */
 const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good"]);
 

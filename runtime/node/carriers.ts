@@ -1,0 +1,189 @@
+// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here. See docs/internals/reactions.md.
+
+import { backoff } from "../kernel/backoff.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { Timers } from "../kernel/driver.ts";
+import type { QuorumState } from "../kernel/messages.ts";
+import { valuesOf } from "../model/cib/attribute-sets.ts";
+import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
+import type { Moment } from "../model/cib/moment.ts";
+import { bindingOf, virtualIpsOf } from "../model/cib/virtual-ips.ts";
+import { CARRIER_PREFIX, type CarrierState, carrierAttribute, FOLLOW_CARRIER } from "../model/records/carrier.ts";
+import { isTrue } from "../model/values/text.ts";
+import type { Network } from "../os/watch/network.ts";
+import type { Cancel, Source } from "../os/watch/source.ts";
+import { nodeState, transientPairs } from "../services/attributes/edits.ts";
+
+/** A loss counts after this long. Meanwhile the other nodes behind a rebooting switch report theirs. */
+export const LOSS_DELAY_MS = 200;
+/** A link is steady after it has had its carrier for this long. The time doubles with each loss that comes soon after the previous one. */
+export const FIRST_HOLD_MS = 10_000;
+const MAX_HOLD_MS = 300_000;
+/** A loss is forgotten after the link has been steady for this long. */
+export const FORGET_MS = 60_000;
+/** An earlier release reports nothing, which would read as a good link. */
+const FEATURE_LEVEL = 6;
+
+export interface CarrierDeps {
+  readonly self: { readonly id: number; readonly name: string };
+  readonly host: {
+    readonly cib: Element;
+    readonly standing: QuorumState | undefined;
+    attribute(name: string, value: string | null): void;
+  };
+  readonly network: Source<Network>;
+  readonly timers: Pick<Timers, "after" | "nowMs">;
+  readonly moment: () => Moment;
+}
+
+/** The history of one resource's link. */
+class Link {
+  #hasCarrier: boolean;
+  #sinceMs = Number.NEGATIVE_INFINITY;
+  #losses = 0;
+
+  constructor(hasCarrier: boolean) {
+    this.#hasCarrier = hasCarrier;
+  }
+
+  /** Until then it is unsteady. */
+  get settlesMs(): number {
+    const holdMs = backoff(Math.max(0, this.#losses - 1), FIRST_HOLD_MS, MAX_HOLD_MS);
+    return this.#sinceMs + (this.#hasCarrier ? holdMs : LOSS_DELAY_MS);
+  }
+
+  observe(hasCarrier: boolean, nowMs: number): void {
+    if (hasCarrier === this.#hasCarrier) return;
+    if (!hasCarrier) this.#losses = nowMs < this.settlesMs + FORGET_MS ? this.#losses + 1 : 1;
+    this.#hasCarrier = hasCarrier;
+    this.#sinceMs = nowMs;
+  }
+
+  stateAt(nowMs: number): CarrierState | undefined {
+    if (nowMs < this.settlesMs) return "unsteady";
+    return this.#hasCarrier ? undefined : "down";
+  }
+}
+
+interface Followed {
+  readonly attribute: string;
+  /** Resources on the same link share its history. */
+  readonly link: string;
+  readonly hasCarrier: (network: Network) => boolean;
+}
+
+function followedIn(configuration: Configuration, self: CarrierDeps["self"]): Followed[] {
+  const node = childNamed(childNamed(configuration.element, "nodes"), "node", `${self.id}`);
+  const attributes = valuesOf(node, "instance_attributes", configuration.input)
+    .set("#uname", self.name)
+    .set("#id", `${self.id}`);
+
+  return virtualIpsOf(configuration)
+    .filter(({ meta }) => isTrue(meta.get(FOLLOW_CARRIER)))
+    .map((resource) => {
+      const { addresses, device } = bindingOf(resource, configuration, attributes);
+      return {
+        attribute: carrierAttribute(resource.id),
+        link: device ?? addresses.join(" "),
+        hasCarrier: (network) =>
+          device === undefined ? addresses.some((address) => network.reaches(address)) : network.hasCarrier(device),
+      };
+    });
+}
+
+export class Carriers {
+  readonly #deps: CarrierDeps;
+  #links = new Map<string, Link>();
+  #followed: readonly Followed[] = [];
+  /** By attribute: the last value that was sent, and the one in the CIB at that time. */
+  readonly #sent = new Map<string, { readonly value: string | undefined; readonly over: string | undefined }>();
+  #seen: readonly unknown[] = [];
+  #configuration: Configuration | undefined;
+  #unsubscribe: Cancel | undefined;
+  #cancelTimer: Cancel | undefined;
+
+  constructor(deps: CarrierDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call after each change of the CIB or the view. */
+  changed(): void {
+    const { host, self, timers, moment } = this.#deps;
+    const attributes = childNamed(nodeState(host.cib, `${self.id}`), "transient_attributes");
+    const seen = [configurationAt(host.cib, moment()), attributes, host.standing?.view];
+    if (seen.every((part, index) => part === this.#seen[index])) return;
+    this.#seen = seen;
+
+    // The node is in the middle of a step.
+    this.#cancelTimer?.();
+    this.#cancelTimer = timers.after(0, () => this.#refresh());
+  }
+
+  close(): void {
+    this.#cancelTimer?.();
+    this.#unsubscribe?.();
+  }
+
+  #refresh(): void {
+    const { host, self, network, moment } = this.#deps;
+    const configuration = configurationAt(host.cib, moment());
+    if (configuration !== this.#configuration) {
+      this.#configuration = configuration;
+      this.#followed = followedIn(configuration, self);
+
+      // A new subscription gets the current state.
+      const previous = this.#unsubscribe;
+      this.#unsubscribe = this.#followed.length === 0 ? undefined : network((state) => this.#observe(state));
+      previous?.();
+    }
+    this.#publish();
+  }
+
+  #observe(network: Network): void {
+    const links = new Map<string, Link>();
+    for (const followed of this.#followed) {
+      const hasCarrier = followed.hasCarrier(network);
+      const link = this.#links.get(followed.link) ?? new Link(hasCarrier);
+      link.observe(hasCarrier, this.#deps.timers.nowMs());
+      links.set(followed.link, link);
+    }
+    this.#links = links;
+    this.#publish();
+  }
+
+  #publish(): void {
+    const { host, self, timers } = this.#deps;
+    const nowMs = timers.nowMs();
+    const members = host.standing?.view.members ?? [];
+    const followed = members.every(({ featureLevel }) => featureLevel >= FEATURE_LEVEL) ? this.#followed : [];
+    const wanted = new Map(followed.map(({ attribute, link }) => [attribute, this.#links.get(link)?.stateAt(nowMs)]));
+
+    const pairs = transientPairs(host.cib, `${self.id}`).map(({ attributes: { name = "", value } }) => ({
+      name,
+      value,
+    }));
+    const published = new Map(
+      pairs.flatMap(({ name, value }) => (name.startsWith(CARRIER_PREFIX) ? [[name, value]] : [])),
+    );
+    for (const name of new Set([...wanted.keys(), ...published.keys(), ...this.#sent.keys()]))
+      this.#send(name, wanted.get(name), published.get(name));
+
+    const nextMs = Math.min(
+      ...[...this.#links.values()].map(({ settlesMs }) => (settlesMs > nowMs ? settlesMs : Infinity)),
+    );
+    this.#cancelTimer?.();
+    this.#cancelTimer =
+      nextMs === Infinity ? undefined : timers.after(Math.ceil(nextMs - nowMs), () => this.#refresh());
+  }
+
+  /** An update is held until it is committed, so it is repeated only if the CIB has changed otherwise, as when the node has rejoined. */
+  #send(name: string, value: string | undefined, published: string | undefined): void {
+    const sent = this.#sent.get(name);
+    const isSent = sent === undefined || sent.value === value;
+    if (isSent && value === published) this.#sent.delete(name);
+    else if (sent === undefined || !isSent || sent.over !== published) {
+      this.#sent.set(name, { value, over: published });
+      this.#deps.host.attribute(name, value ?? null);
+    }
+  }
+}

@@ -1,0 +1,50 @@
+// A part of the machine's state that the kernel announces changes of. It is open only while somebody listens, and is read once for all listeners.
+
+export type Cancel = () => void;
+
+export interface SourceSpec<State> {
+  /** Starts to call `wake` after each change. Undefined if this system cannot. */
+  readonly open: (wake: () => void) => Cancel | undefined;
+  readonly read: () => State;
+  /** The time between a change and the reading. It bounds the cost of a storm of changes. */
+  readonly delayMs: number;
+}
+
+/** Calls a listener with the state soon after it has subscribed, and after changes. It is never called on a system that does not announce them. */
+export type Source<State> = (listener: (state: State) => void) => Cancel;
+
+export function source<State>({ open, read, delayMs }: SourceSpec<State>): Source<State> {
+  const listeners = new Set<(state: State) => void>();
+  let close: Cancel | undefined;
+  let timer: NodeJS.Timeout | undefined;
+
+  const notify = (): void => {
+    timer = undefined;
+    let state: State;
+    try {
+      state = read();
+    } catch {
+      // Such as for a lack of descriptors. Polling covers this change.
+      return;
+    }
+    for (const listener of [...listeners]) if (listeners.has(listener)) listener(state);
+  };
+
+  const wake = (): void => {
+    timer ??= setTimeout(notify, delayMs).unref();
+  };
+
+  return (listener) => {
+    listeners.add(listener);
+    close ??= open(wake);
+    if (close !== undefined) wake();
+
+    return () => {
+      if (!listeners.delete(listener) || listeners.size > 0) return;
+      clearTimeout(timer);
+      close?.();
+      timer = undefined;
+      close = undefined;
+    };
+  };
+}

@@ -1,0 +1,25 @@
+// The systemd units that are not stopped. systemd keeps a link `invocation:UNIT` for each, for its journal (observed with systemd 252). Watching these needs
+// no D-Bus client and no process.
+
+import { readdirSync, watch } from "node:fs";
+import { type Cancel, source } from "./source.ts";
+
+const DIRECTORY = "/run/systemd/units";
+const PREFIX = "invocation:";
+
+function open(wake: () => void): Cancel | undefined {
+  try {
+    const watcher = watch(DIRECTORY, { persistent: false }, wake).on("error", () => undefined);
+    return () => watcher.close();
+  } catch {
+    // No systemd, or no inotify instance is left.
+    return undefined;
+  }
+}
+
+function read(): ReadonlySet<string> {
+  return new Set(readdirSync(DIRECTORY).flatMap((name) => (name.startsWith(PREFIX) ? name.slice(PREFIX.length) : [])));
+}
+
+/** The delay also hides the instant between the stop and the start of `systemctl restart`, which a package upgrade runs. */
+export const watchUnits = source({ open, read, delayMs: 50 });

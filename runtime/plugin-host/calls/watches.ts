@@ -1,0 +1,145 @@
+// Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service has failed.
+//
+// The events of a resource back off while they keep coming, so a crash loop or a flapping link degrades to polling. See docs/internals/reactions.md.
+
+import { posix } from "node:path";
+import type { ProcessIdentity } from "../../../sdk/mod.ts";
+import type { Watch } from "../../../sdk/watch.ts";
+import { backoff } from "../../kernel/backoff.ts";
+import { nowMs } from "../../os/clock.ts";
+import { lives, processFacts } from "../../os/processes/find.ts";
+import { watchExit } from "../../os/watch/descriptors.ts";
+import { watchMounts } from "../../os/watch/mounts.ts";
+import { watchNetwork } from "../../os/watch/network.ts";
+import type { Cancel, Source } from "../../os/watch/source.ts";
+import { watchUnits } from "../../os/watch/units.ts";
+
+/** So many events in a row trigger a monitor without delay. */
+export const PROMPT_EVENTS = 5;
+const FIRST_DELAY_MS = 1_000;
+const MAX_DELAY_MS = 60_000;
+/** An event counts as the next in a row unless this much time has passed after the previous one's delay. */
+export const QUIET_MS = 60_000;
+
+/** What a running service has to be watched by. */
+export interface Watched {
+  readonly watches: readonly Watch[];
+  /** "ended": it is recorded, but has exited. */
+  readonly daemon?: ProcessIdentity | "ended" | undefined;
+}
+
+interface Subscription {
+  readonly cancels: readonly (Cancel | undefined)[];
+  /** The list of watches, as text. */
+  readonly list: string;
+  readonly hasDaemon: boolean;
+  isOutdated: boolean;
+}
+
+interface Streak {
+  readonly count: number;
+  readonly endsMs: number;
+}
+
+/** Reports each change of a condition that holds while the service is well. */
+function watchCondition<State>(from: Source<State>, holds: (state: State) => boolean, onEvent: () => void): Cancel {
+  let before = true;
+  return from((state) => {
+    if (holds(state) === before) return;
+    before = !before;
+    onEvent();
+  });
+}
+
+/** `isAlive` is asked after the subscription, so that no exit falls between the two. */
+function watchProcess(pid: number, isAlive: () => boolean, onEvent: () => void): Cancel | undefined {
+  const cancel = watchExit(pid, onEvent);
+  if (isAlive()) return cancel;
+
+  cancel?.();
+  const report = setImmediate(onEvent);
+  return () => clearImmediate(report);
+}
+
+function subscribe(watch: Watch, onEvent: () => void): Cancel | undefined {
+  if ("process" in watch)
+    return watchProcess(watch.process, () => processFacts(watch.process)?.ended === false, onEvent);
+  if ("unit" in watch) return watchCondition(watchUnits, (units) => units.has(watch.unit), onEvent);
+  if ("link" in watch) return watchCondition(watchNetwork, (network) => network.hasCarrier(watch.link), onEvent);
+  if ("address" in watch) return watchCondition(watchNetwork, (network) => network.hasAddress(watch.address), onEvent);
+
+  const point = posix.resolve(watch.mount);
+  return watchCondition(watchMounts, (points) => points.has(point), onEvent);
+}
+
+export class Watches {
+  readonly #onEvent: (resource: string, afterMs: number) => void;
+  readonly #nowMs: () => number;
+  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #daemons = new Map<string, Cancel | undefined>();
+  /** They outlive the subscriptions, which each recovery ends. */
+  readonly #streaks = new Map<string, Streak>();
+
+  /** `onEvent` requests a monitor after a delay, which may be 0. */
+  constructor(onEvent: (resource: string, afterMs: number) => void, clock = nowMs) {
+    this.#onEvent = onEvent;
+    this.#nowMs = clock;
+  }
+
+  /** Whether `follow` has to be called after a monitor that has found the service running. */
+  isDue(resource: string, hasDaemon: boolean): boolean {
+    const subscription = this.#subscriptions.get(resource);
+    return subscription === undefined || subscription.isOutdated || subscription.hasDaemon !== hasDaemon;
+  }
+
+  /** What is watched already keeps its subscription, so that a condition that stays broken is reported once. */
+  follow(resource: string, { watches, daemon }: Watched): void {
+    const onEvent = (): void => this.#report(resource);
+    const before = this.#subscriptions.get(resource);
+    const list = JSON.stringify(watches);
+
+    const cancels = before?.list === list ? before.cancels : watches.map((watch) => subscribe(watch, onEvent));
+    if (cancels !== before?.cancels) for (const cancel of before?.cancels ?? []) cancel?.();
+    this.#subscriptions.set(resource, { cancels, list, hasDaemon: typeof daemon === "object", isOutdated: false });
+
+    this.#daemons.get(resource)?.();
+    this.#daemons.delete(resource);
+    if (typeof daemon === "object")
+      this.#daemons.set(
+        resource,
+        watchProcess(daemon.pid, () => lives(daemon), onEvent),
+      );
+    // It has exited since the monitor saw it. Later, an agent may well call a service running whose daemon has ended.
+    else if (daemon === "ended" && before === undefined) onEvent();
+  }
+
+  /** After an operation that may have changed what there is to watch. */
+  invalidate(resource: string): void {
+    const subscription = this.#subscriptions.get(resource);
+    if (subscription !== undefined) subscription.isOutdated = true;
+  }
+
+  /** Before a stop, whose effects are no events. */
+  end(resource: string): void {
+    for (const cancel of this.#subscriptions.get(resource)?.cancels ?? []) cancel?.();
+    this.#daemons.get(resource)?.();
+    this.#subscriptions.delete(resource);
+    this.#daemons.delete(resource);
+  }
+
+  close(): void {
+    for (const resource of this.#subscriptions.keys()) this.end(resource);
+  }
+
+  #report(resource: string): void {
+    const atMs = this.#nowMs();
+    for (const [other, { endsMs }] of this.#streaks) if (endsMs <= atMs) this.#streaks.delete(other);
+
+    const count = this.#streaks.get(resource)?.count ?? 0;
+    const delayMs = count < PROMPT_EVENTS ? 0 : backoff(count - PROMPT_EVENTS, FIRST_DELAY_MS, MAX_DELAY_MS);
+    this.#streaks.set(resource, { count: count + 1, endsMs: atMs + delayMs + QUIET_MS });
+
+    this.invalidate(resource);
+    this.#onEvent(resource, delayMs);
+  }
+}

@@ -1,0 +1,189 @@
+// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a carrier.
+//
+// A placement with them is compared with the one without. Where fewer instances would run or be promoted, the aversion gives way by one step, until nothing is
+// lost. So it cannot take the last node, whatever the constraints are.
+
+import { groupBy } from "../../../kernel/objects.ts";
+import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
+import { CRASH_LOOP_FAILURES, crashesAttribute, readCrashes } from "../../../model/records/crash-loop.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import type { Primitive } from "../define/definitions.ts";
+import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import type { Assignment, Source, Term } from "./placement.ts";
+import { leadOf } from "./rows.ts";
+import { termOn } from "./terms.ts";
+
+interface Aversion {
+  /** All instances of one primitive. */
+  readonly instances: readonly Instance[];
+  readonly node: Node;
+  /** It drives a healthy instance away, too. Otherwise it only keeps one from coming, or from being recovered there. */
+  readonly isUrgent: boolean;
+  readonly why: Source;
+}
+
+/** In a promotable clone it is a ban of the promoted role. */
+export interface AversionTerm {
+  readonly instance: Instance;
+  readonly isForPromotion: boolean;
+  readonly term: Term;
+}
+
+/** What an aversion bans at each step. `present`: the instance on its node, if any. After the last step it bans nothing. */
+const STEPS: readonly ((aversion: Aversion, present: Fact | undefined) => boolean)[] = [
+  ({ isUrgent }, present) => isUrgent || !isHealthy(present),
+  (_, present) => present === undefined,
+  ({ isUrgent }, present) => isUrgent && present === undefined,
+];
+
+function isHealthy(fact: Fact | undefined): boolean {
+  return fact !== undefined && fact.failed === undefined;
+}
+
+function isPromotable({ service }: Instance): boolean {
+  return service.pool?.promotable === true;
+}
+
+function presentOn(instances: readonly Instance[], node: Node): Fact | undefined {
+  return instances
+    .flatMap((instance) => instance.active.filter(({ role }) => role === "Promoted" || !isPromotable(instance)))
+    .find((fact) => fact.node === node);
+}
+
+function copiesOf({ service, primitive }: Instance): Instance[] {
+  return service.rows.flatMap(({ instances }) => instances.filter((other) => other.primitive === primitive));
+}
+
+/** An instance of a plain clone usually has no other node, but what is colocated with the clone has. */
+function followersOf({ colocations }: Cluster, { service }: Instance): Instance[] {
+  if (service.pool === undefined || service.pool.promotable) return [];
+  return colocations
+    .filter(({ primary, dependent }) => primary.service === service && dependent.service.pool === undefined)
+    .flatMap(({ dependent, score }) => (score >= INFINITY ? dependent.rows.flat() : []));
+}
+
+function crashLoopsOf(cluster: Cluster, instance: Instance): Aversion[] {
+  return instance.facts.flatMap((fact) => {
+    const { node, failCount, historyId } = fact;
+    const count = Math.min(failCount, readCrashes(node.attributes.get(crashesAttribute(historyId))));
+    if (count < CRASH_LOOP_FAILURES) return [];
+
+    const why = { kind: "crash-loop", instance, fact, count } as const;
+    const instances = copiesOf(instance);
+    const isUrgent = !isHealthy(presentOn(instances, node));
+    const followers = followersOf(cluster, instance).map((follower) => ({
+      instances: [follower],
+      node,
+      isUrgent,
+      why,
+    }));
+    return [{ instances, node, isUrgent: false, why }, ...followers];
+  });
+}
+
+function carrierLossesOf({ nodes }: Cluster, instance: Instance): Aversion[] {
+  const name = carrierAttribute(instance.primitive.id);
+  return nodes.flatMap((node) => {
+    const state = readCarrier(node.attributes.get(name));
+    if (state === undefined) return [];
+    return {
+      instances: copiesOf(instance),
+      node,
+      isUrgent: state === "down",
+      why: { kind: "carrier", instance, state },
+    };
+  });
+}
+
+function aversionsOf(cluster: Cluster): Aversion[] {
+  const aversions: Aversion[] = [];
+  for (const instance of cluster.instances) {
+    const { avoidsCrashLoops, followsCarrier } = instance.primitive.settings;
+    if (followsCarrier && instance.row.index === 0) aversions.push(...carrierLossesOf(cluster, instance));
+    if (avoidsCrashLoops && instance.facts.some(({ failCount }) => failCount >= CRASH_LOOP_FAILURES))
+      aversions.push(...crashLoopsOf(cluster, instance));
+  }
+  return aversions;
+}
+
+function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): AversionTerm[] {
+  const { instances, node, why } = aversion;
+  if (STEPS[step]?.(aversion, presentOn(instances, node)) !== true) return [];
+
+  const term = termOn(nodes, why, node, -INFINITY);
+  return instances.map((instance) =>
+    isPromotable(instance)
+      ? { instance: leadOf(instance.row) ?? instance, isForPromotion: true, term }
+      : { instance, isForPromotion: false, term },
+  );
+}
+
+type Assignments = ReadonlyMap<Instance, Assignment>;
+
+/** The services of which fewer instances run, or are promoted, in `trial`. */
+function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments): Set<Service> {
+  const losers = new Set<Service>();
+  for (const copies of groupBy(instances, ({ primitive }) => primitive).values()) {
+    for (const counts of [isPlaced, isToBePromoted]) {
+      const [before = [], after = []] = [plain, trial].map((all) => copies.filter((copy) => counts(all.get(copy))));
+      if (before[0] !== undefined && after.length < before.length) losers.add(before[0].service);
+    }
+  }
+  return losers;
+}
+
+function isPlaced(assignment: Assignment | undefined): boolean {
+  return assignment?.node !== undefined;
+}
+
+function isToBePromoted(assignment: Assignment | undefined): boolean {
+  return assignment?.role === "Promoted";
+}
+
+/** These services, and all that colocations connect them with. */
+function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>): ReadonlySet<Service> {
+  const pairs = colocations.flatMap(({ dependent, primary }) => [
+    { from: dependent.service, to: primary.service },
+    { from: primary.service, to: dependent.service },
+  ]);
+  const byService = groupBy(pairs, ({ from }) => from);
+
+  const connected = new Set(services);
+  for (const service of connected) for (const { to } of byService.get(service) ?? []) connected.add(to);
+  return connected;
+}
+
+/** The aversions of one primitive give way together. */
+interface Trial {
+  readonly service: Service | undefined;
+  readonly aversions: readonly Aversion[];
+  step: number;
+}
+
+/** Each round moves at least one primitive to its next step, so the loop ends. */
+export function placeWithAversions<Result extends { readonly board: { readonly assignments: Assignments } }>(
+  cluster: Cluster,
+  placeWith: (terms: readonly AversionTerm[]) => Result,
+): Result {
+  const plain = placeWith([]);
+  const byPrimitive = groupBy(aversionsOf(cluster), ({ instances }): Primitive | undefined => instances[0]?.primitive);
+  const trials = [...byPrimitive.values()].map(
+    (aversions): Trial => ({ service: aversions[0]?.instances[0]?.service, aversions, step: 0 }),
+  );
+
+  for (;;) {
+    const termsIn = ({ aversions, step }: Trial) => aversions.flatMap((aversion) => termsOf(cluster, aversion, step));
+    const banning = trials.filter((trial) => termsIn(trial).length > 0);
+    if (banning.length === 0) return plain;
+
+    const result = placeWith(banning.flatMap(termsIn));
+    const losers = losersOf(cluster, plain.board.assignments, result.board.assignments);
+    if (losers.size === 0) return result;
+
+    // The nearest suspects first. Through capacities, any move can displace any resource.
+    const among = (services: ReadonlySet<Service>) => banning.filter(({ service }) => service && services.has(service));
+    const suspects = [among(losers), among(withColocated(cluster, losers))].find(({ length }) => length > 0);
+    for (const trial of suspects ?? banning) trial.step += 1;
+  }
+}

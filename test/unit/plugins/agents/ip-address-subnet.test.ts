@@ -1,0 +1,40 @@
+// Which interface an address gets without `device`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readAddresses } from "../../../../plugins/agents/ip-address/addresses.ts";
+import { candidateDevices, onlyDevice } from "../../../../plugins/agents/ip-address/subnet.ts";
+
+const INTERFACES = {
+  lo: ["127.0.0.1/8", "192.0.2.80/32"],
+  wide: ["10.0.0.1/8"],
+  narrow: ["10.1.0.1/20", "2001:db8::1/64"],
+  one: ["192.0.2.1/24"],
+  two: ["198.51.100.1/24", "10.9.9.9/32"],
+  three: ["198.51.100.2/24"],
+};
+
+async function run() {
+  const listed = Object.entries(INTERFACES).map(([ifname, addresses]) => ({
+    ifname,
+    addr_info: addresses.map((address) => ({ local: address.split("/")[0], prefixlen: Number(address.split("/")[1]) })),
+  }));
+  return { code: 0, stdout: JSON.stringify(listed), stderr: "" };
+}
+
+async function deviceOf(address: string): Promise<string> {
+  return onlyDevice(await candidateDevices(run, readAddresses(address, undefined)), address);
+}
+
+test("the narrowest subnet decides, unless an interface has the address already", async () => {
+  assert.equal(await deviceOf("10.1.15.255"), "narrow");
+  assert.equal(await deviceOf("10.1.16.0"), "wide");
+  assert.equal(await deviceOf("2001:DB8:0::10/64 10.1.0.2"), "narrow");
+  assert.equal(await deviceOf("10.9.9.9"), "two");
+  assert.equal(await deviceOf("192.0.2.80"), "one", "an alias on the loopback interface is not the virtual IP");
+});
+
+test("no interface, or several, is an error of this node", async () => {
+  for (const address of ["203.0.113.1", "2001:db9::1", "198.51.100.3", "10.1.0.2 192.0.2.9"])
+    await assert.rejects(deviceOf(address), { code: "arguments" }, address);
+});
