@@ -1,26 +1,37 @@
 // Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are its standbys.
 //
-// Every instance starts as a standby; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can change its primary without a restart.
+// No instance starts as a primary; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can change its primary without a restart.
 
-import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
-import { advance, bringUp, clearJob, currentJob, progress, reinit, repairIfBroken } from "./shared/postgresql/copy.ts";
-import { hasData } from "./shared/postgresql/files.ts";
+import {
+  AgentError,
+  defineResourceAgent,
+  type Notification,
+  pollUntil,
+  type ResourceReport,
+  type ResourceState,
+} from "systole/sdk";
+import { monitorBusy } from "./shared/postgresql/busy.ts";
+import { monitorCandidate } from "./shared/postgresql/candidate.ts";
+import { advanceTransfer, reinit, reportTransfer } from "./shared/postgresql/copy.ts";
+import { RESTARTED, repairFailedReplay } from "./shared/postgresql/failed-replay.ts";
+import { hasData, isReady, isStandby, readControl } from "./shared/postgresql/files.ts";
+import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
 import { checkManualPromotion } from "./shared/postgresql/manual-promotion.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
-import {
-  checkpoint,
-  disconnectSilentStandbys,
-  measurePrimary,
-  monitorPrimary,
-  promote,
-  shutDown,
-} from "./shared/postgresql/primary.ts";
-import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
-import { follow, monitorCandidate, monitorFollower } from "./shared/postgresql/standby.ts";
+import { monitorPrimary, shutDown } from "./shared/postgresql/primary.ts";
+import { promote, resume } from "./shared/postgresql/promotion.ts";
+import { read, readIfReady } from "./shared/postgresql/reading.ts";
+import { forgetResumption, RESTING, rest } from "./shared/postgresql/resting.ts";
+import { hasWrittenControl } from "./shared/postgresql/server.ts";
+import { Unavailable } from "./shared/postgresql/session.ts";
+import { monitorFollower } from "./shared/postgresql/standby.ts";
+import { bringUp } from "./shared/postgresql/startup.ts";
 import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";
+import { releaseSenders, vetoSwitchover } from "./shared/postgresql/switchover.ts";
+import { follow } from "./shared/postgresql/upstream.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { recordProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
+import { recordProbedPrimary } from "./shared/replication/primary.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
@@ -29,78 +40,124 @@ const SHORT_RECOVERY_MS = 5_000;
 /** A standby normally connects within this time. Otherwise the monitor takes over, and nothing fails. */
 const CONNECT_MS = 500;
 /** Time from a failed query to the exit of a dying server. */
-const EXIT_WAIT_MS = 3_000;
+const EXIT_WAIT_MS = 500;
+/** State key: the node that is promoted after this one's demotion, or nothing if none is. Absent if that was not announced. */
+const SUCCESSOR = "successor";
 
-async function isServing(ctx: Ctx): Promise<boolean> {
-  const isAlive = (await ctx.daemon.adopt()).identity !== undefined;
-  return isAlive && (await currentJob(ctx)) === undefined && (await hasData(ctx));
-}
-
-/** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */
-async function rethrowUnlessExiting(ctx: Ctx, error: unknown): Promise<undefined> {
-  if (!(error instanceof AgentError)) throw error;
-  const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
-  if (await pollUntil(ctx, { interval: POLL_MS, timeoutMs: EXIT_WAIT_MS }, hasExited)) return undefined;
-  throw error;
-}
+type Answer = ResourceState | ResourceReport;
 
 /** Rejects if the server exits, as it does with an invalid configuration. */
 async function untilSettled(ctx: Ctx): Promise<void> {
   const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
-  for (let waitedMs = 0; waitedMs < SHORT_RECOVERY_MS; waitedMs += POLL_MS) {
-    await ctx.sleep(POLL_MS);
-    const { identity, ended } = await ctx.daemon.adopt();
-    if (identity === undefined && (await repairIfBroken(ctx, ended)) === undefined)
-      throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
-    if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
-    const reading = await readIfReady(ctx).catch((error: unknown) => rethrowUnlessExiting(ctx, error));
+  const budgetMs = ctx.remainingMs();
+  await pollUntil(ctx, { interval: POLL_MS, timeoutMs: SHORT_RECOVERY_MS }, async () => {
+    const { identity, ended = "PostgreSQL ended" } = await ctx.daemon.adopt();
+    if (identity === undefined) {
+      if ((await repairFailedReplay(ctx, ended)) !== undefined) return (await currentJob(ctx)) !== undefined;
+      if (!(await hasWrittenControl(ctx))) await forgetResumption(ctx);
+      throw new AgentError("generic", `${ended}.`);
+    }
+
+    // If it does not answer because it is exiting, the next round sees that.
+    const reading = (await isReady(ctx)) ? await read(ctx).catch(ignoreUnavailable) : undefined;
+    const waitedMs = budgetMs - ctx.remainingMs();
     // The first WAL from the primary can still crash it.
-    if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
-  }
+    const isDone = reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS);
+    return isDone || waitedMs >= SHORT_RECOVERY_MS;
+  });
 }
 
-async function monitorRole(
-  ctx: Ctx,
-  reading: Reading | undefined,
-  isRecurring: boolean,
-): Promise<ResourceState | ResourceReport> {
+function ignoreUnavailable(error: unknown): undefined {
+  if (!(error instanceof Unavailable)) throw error;
+}
+
+async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
+  const reading = await readIfReady(ctx);
   if (reading?.isPrimary === true) {
     if (isRecurring) return await monitorPrimary(ctx, reading);
     await recordProbedPrimary(ctx, reading.history);
     return "promoted";
   }
+
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined) return await monitorCandidate(ctx, reading, false);
   return await monitorFollower(ctx, reading, primary, isRecurring);
 }
 
-async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+/** Resolves with undefined once the server has been started. */
+async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<ResourceReport | undefined> {
+  if (job === "rewinding" || job === "copying")
+    return isRecurring ? ((await advanceTransfer(ctx, job)) ?? (await bringUp(ctx))) : await reportTransfer(ctx, job);
+  if (isRecurring) return await bringUp(ctx);
+  return job === "resting" ? RESTING : await reportWaiting(ctx);
+}
+
+async function monitorInstance(ctx: Ctx): Promise<Answer> {
   // A probe is read-only.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   // Release 5ee2072 waited for data without recording a job.
   const job = (await currentJob(ctx)) ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
   // pg_rewind runs a server of its own.
-  if ((job === "waiting" || (job === undefined && identity === undefined)) && (await hasStrayServer(ctx)))
+  const isIdle = job === undefined ? identity === undefined : job === "waiting" || job === "resting";
+  if (isIdle && (await hasStrayServer(ctx)))
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
-  if (job !== undefined) {
-    const report = isRecurring ? await advance(ctx, job) : await progress(ctx, job);
-    if (report !== undefined) return report;
-  } else if (identity === undefined) {
-    const report = isRecurring ? await repairIfBroken(ctx, ended) : undefined;
-    if (report !== undefined) return report;
-    return leftBehind.length === 0
-      ? "stopped"
-      : { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
-  }
-  const reading = await readIfReady(ctx);
+
+  if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
+  if (identity !== undefined) return await monitorServer(ctx, isRecurring);
+
+  const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
+  if (report !== undefined) return report;
+  return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
+}
+
+/** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */
+async function monitorUnavailable(ctx: Ctx, error: Unavailable): Promise<Answer> {
+  const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
+  const isExiting = await pollUntil(ctx, { interval: POLL_MS, timeoutMs: EXIT_WAIT_MS }, hasExited);
+  return isExiting ? await monitorInstance(ctx) : await monitorBusy(ctx, error);
+}
+
+async function monitor(ctx: Ctx): Promise<Answer> {
   try {
-    return await monitorRole(ctx, reading, isRecurring);
+    return await monitorInstance(ctx).catch((error: unknown) => {
+      if (error instanceof Unavailable) return monitorUnavailable(ctx, error);
+      throw error;
+    });
   } catch (error) {
     if (!(error instanceof NotCommitted)) throw error;
     await ctx.schedule.recheck(CONNECT_MS);
-    return { state: reading?.isPrimary === true ? "promoted" : "running", degraded: error.message };
+    const isPrimary = (await isServing(ctx)) && !(await isStandby(ctx));
+    return { state: isPrimary ? "promoted" : "running", degraded: error.message };
   }
+}
+
+async function notifyPrimary(ctx: Ctx, { type, operation, promoting, demoting }: Notification): Promise<void> {
+  if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
+  if (type !== "pre" || operation !== "demote" || !demoting.some(({ node }) => node === ctx.node)) return;
+
+  await ctx.state.set(SUCCESSOR, promoting[0]?.node ?? "");
+  await releaseSenders(ctx);
+}
+
+async function notify(ctx: Ctx, notification: Notification): Promise<void> {
+  const { type, operation, promoting } = notification;
+  // A promotion usually follows a demotion, and a monitor in between would delay it.
+  if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
+  const isImminent = type === "pre" && operation === "promote";
+  if (isImminent && (await currentJob(ctx)) === "resting") {
+    // Data that may no longer resume has to be promoted as a standby.
+    if ((await rest(ctx, await readControl(ctx), true)) === undefined) await bringUp(ctx);
+    return;
+  }
+
+  if (!(await isServing(ctx))) return;
+  if (!(await isStandby(ctx))) return await notifyPrimary(ctx, notification);
+  if (isImminent) return void (await monitorCandidate(ctx, await readIfReady(ctx).catch(ignoreUnavailable), true));
+  if (operation !== "promote") return;
+
+  const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
+  if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
 }
 
 export default defineResourceAgent({
@@ -114,15 +171,17 @@ export default defineResourceAgent({
   async start(ctx) {
     if ((await ctx.daemon.adopt()).identity !== undefined) return;
     await clearJob(ctx);
+    await ctx.state.remove(RESTARTED);
     if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
   },
   async stop(ctx) {
-    await shutDown(ctx);
+    await shutDown(ctx, false);
     await clearJob(ctx);
     await withdraw(ctx);
   },
   promotion: {
     async promote(ctx) {
+      if ((await currentJob(ctx)) === "resting") return await resume(ctx);
       if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
       const reading = await read(ctx);
       if (reading.isPrimary && (await checkManualPromotion(ctx)))
@@ -135,38 +194,16 @@ export default defineResourceAgent({
       if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
       if (await isStandby(ctx)) return;
       await checkManualPromotion(ctx);
+
+      const successor = await ctx.state.get(SUCCESSOR);
       // A primary becomes a standby only by a restart.
-      await shutDown(ctx);
-      await bringUp(ctx);
+      await shutDown(ctx, successor !== "");
+      await ctx.state.remove(SUCCESSOR);
+      await bringUp(ctx, !successor || successor === ctx.node);
     },
-    async veto(ctx, { target, isPreview }) {
-      // A restart in place hands nothing over.
-      if (target === ctx.node) return undefined;
-      // A notification would come too late for these preparations: the virtual IP stops first.
-      const isPlanned = !isPreview && target !== undefined;
-      if (isPlanned) await checkpoint(ctx);
-      const measurement = await measurePrimary(ctx, await read(ctx));
-      const problem = switchoverProblem(measurement, target);
-      if (isPlanned && problem === undefined) await disconnectSilentStandbys(ctx, measurement);
-      return problem;
-    },
+    veto: vetoSwitchover,
   },
-  async notify(ctx, { type, operation, promoting, demoting }) {
-    // A promotion usually follows a demotion, and a monitor in between would delay it.
-    if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
-    if (!(await isServing(ctx))) return;
-    if (!(await isStandby(ctx))) {
-      if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
-      if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
-        await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
-      return;
-    }
-    if (operation !== "promote") return;
-    if (type === "pre") return void (await monitorCandidate(ctx, await readIfReady(ctx), true));
-    const peers = await readPeers(ctx);
-    const chosen = peers.find(({ node }) => promoting.some((one) => one.node === node));
-    if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
-  },
+  notify,
   actions: {
     reinit: {
       summary: "Copy a standby again from the primary",

@@ -124,9 +124,15 @@ export interface Agents {
     readonly maxLagBytes?: Numeric;
     /** Only after a disaster, when no node with all data is left: the name of the node whose data is to be used despite the loss. Remove it afterwards */
     readonly takeDataOf?: string;
-    /** User to run as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`). Default: postgres */
+    /** User to run as, and a superuser of the database that can log in by the local socket. Default: postgres */
     readonly user?: string;
-    /** Time for a clean shutdown, after which the server is killed. Default: 30s */
+    /** Role that logs in from node to node (`pg_hba.conf`, `.pgpass`). Without it, `user` does */
+    readonly replicationUser?: string;
+    /** TLS from node to node, as in libpq. Without it, libpq uses `prefer` */
+    readonly sslmode?: "disable" | "allow" | "prefer" | "require" | "verify-ca" | "verify-full";
+    /** Certificate authority for `verify-ca` and `verify-full`. Without it, `~/.postgresql/root.crt` of `user` */
+    readonly sslrootcert?: string;
+    /** Time for a clean shutdown, after which the server is killed unless it is saving data. Default: 30s */
     readonly killAfter?: Duration;
   };
   /** Runs a program in the foreground and monitors it */

@@ -1,53 +1,123 @@
-// A scripted PostgreSQL server with its data directory, for the agent's kit.
+// A scripted PostgreSQL server with its data directory, for the agent's kit and tests.
 
+import type { RunResult } from "systole/sdk";
 import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
+import type { Reading } from "../../plugins/agents/shared/postgresql/reading.ts";
+import { formatHistory, historyOf } from "../../plugins/agents/shared/postgresql/wal.ts";
 
 const SIGNAL = "/data/standby.signal";
-const SETTINGS = "/data/postgresql.auto.conf";
+export const SEGMENT_BYTES = 1024 * 1024;
 
-export function postgresWorld(): FakeWorld {
-  let timeline = 1;
-  const reading = () => ({
-    isPrimary: !world.files.has(SIGNAL),
-    database: "7",
-    history: `0000000${timeline}`,
-    offset: 500,
-    applied: 500,
-    isSettled: true,
-    isStreaming: false,
-    silenceMs: 0,
-    standbyNames: "",
-    isSlotWalUnbounded: false,
-    hasSlots: false,
-    heldBytes: 0,
-    isPaused: false,
-    links: [],
-  });
-  const answer = (text: string): string => {
-    if (text.includes("'isPrimary'")) return JSON.stringify(reading());
-    if (text.includes("pg_promote") && world.files.delete(SIGNAL)) timeline += 1;
-    if (text.includes("pg_is_in_recovery")) return world.files.has(SIGNAL) ? "" : `500|${reading().history}`;
-    return "0";
-  };
-  const write = (path: string, text: string) => {
-    world.files.set(path, text);
+/** What a test can change. */
+export interface FakeServer {
+  /** Overrides of the server's state. */
+  reading: Partial<Reading>;
+  /** Lines of pg_controldata, by label. */
+  readonly control: Record<string, string>;
+  /** Where a promotion ends the replay. Default: at `applied`. */
+  forkAt?: number;
+}
+
+const READING = {
+  database: "7",
+  replay: "idle",
+  offset: 500,
+  applied: 500,
+  isSettled: true,
+  isStreaming: false,
+  silenceMs: 0,
+  hasTarget: false,
+  standbyNames: "",
+  hasSlotLimit: false,
+  hasSlots: false,
+  heldBytes: 0,
+} as const;
+
+/** `find DIRECTORY -maxdepth 1 -name *SUFFIX -printf ...`; any other search finds nothing. */
+function find(files: ReadonlyMap<string, string>, [directory = "", , , , pattern = ""]: readonly string[]) {
+  const prefix = `${directory.replace(/\/$/, "")}/`;
+  const found = [...files].filter(([path]) => path.startsWith(prefix) && path.endsWith(pattern.slice(1)));
+  return { stdout: found.map(([path, text]) => `${path.slice(prefix.length)}/${text.length}\n`).join("") };
+}
+
+function fileCommands(files: () => Map<string, string>) {
+  const each = (paths: readonly string[], change: (path: string) => unknown): Partial<RunResult> => {
+    for (const path of paths) change(path);
     return {};
   };
+  return {
+    touch: (paths: readonly string[]) => each(paths, (path) => files().set(path, files().get(path) ?? "")),
+    rm: (args: readonly string[]) => each(args.slice(1), (path) => files().delete(path)),
+    dd: ([target = ""]: readonly string[], { input = "" }) =>
+      each([target.replace(/^of=|\.new$/g, "")], (path) => files().set(path, input)),
+    find: (args: readonly string[]) => find(files(), args),
+    mv: () => ({}),
+    sync: () => ({}),
+    test: ([, path = ""]: readonly string[]) => ({ code: files().has(path) ? 0 : 1 }),
+    realpath: ([, path = ""]: readonly string[]) => ({ stdout: path }),
+    od: () => ({ stdout: " 114\n" }),
+    stat: () => ({ stdout: "12:34\n" }),
+    df: () => ({ stdout: "Avail\n1000000000\n" }),
+  };
+}
+
+export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
+  const server: FakeServer = {
+    reading: {},
+    control: {
+      "Database system identifier": "7",
+      "Latest checkpoint location": "0/100",
+      "Latest checkpoint's TimeLineID": "1",
+      "WAL block size": "8192",
+      "Bytes per WAL segment": `${SEGMENT_BYTES}`,
+    },
+  };
+  let timeline = 1;
+  const historyFile = (number: number) => `/data/pg_wal/${historyOf(number)}.history`;
+  const reading = (): Reading => ({
+    ...{ ...READING, failoverSlots: [], raised: [], links: [] },
+    ...{ isPrimary: !world.files.has(SIGNAL), history: historyOf(timeline), ...server.reading },
+  });
+
+  const promote = (): void => {
+    const fork = { history: historyOf(timeline), offset: server.forkAt ?? reading().applied };
+    const text = formatHistory(world.files.get(historyFile(timeline)) ?? "", fork);
+    do timeline += 1;
+    while (world.files.has(historyFile(timeline)));
+    world.files.set(historyFile(timeline), text);
+  };
+  const answer = (text: string): string => {
+    if (text.includes("'isPrimary'")) return JSON.stringify(reading());
+    if (text.includes("pg_promote") && world.files.delete(SIGNAL)) promote();
+    if (text.includes("pg_is_in_recovery"))
+      return world.files.has(SIGNAL) ? "" : `${reading().history}\n${world.files.get(historyFile(timeline))}`;
+    if (text.startsWith("SELECT name FROM"))
+      return [...world.files.keys()].flatMap((path) => /pg_wal\/(\w{24})$/.exec(path)?.[1] ?? []).join("\n");
+    return world.files.get(`/data/pg_wal/${/'(\w+\.history)'/.exec(text)?.[1]}`) ?? "";
+  };
+  const isUp = () => world.daemon()?.program === "/bin/postgres";
+
   const world: FakeWorld = createFakeWorld({
     files: { "/data/PG_VERSION": "15" },
     commands: {
-      touch: ([path = ""]) => write(path, ""),
-      dd: (_, { input = "" }) => write(SETTINGS, input),
-      mv: () => ({}),
-      find: () => ({}),
-      stat: () => ({ stdout: "12:34\n" }),
-      df: () => ({ stdout: "Avail\n1000000000\n" }),
-      "/bin/pg_controldata": () => ({ stdout: "Database system identifier: 7\n" }),
-      "/bin/psql": (args) =>
-        world.daemon()?.program === "/bin/postgres"
-          ? { stdout: answer(args.at(-1) ?? "") }
-          : { code: 2, stderr: "Connection refused" },
+      ...fileCommands(() => world.files),
+      "/bin/postgres": () => ({}),
+      "/bin/pg_controldata": () => ({
+        stdout: Object.entries(server.control).reduce((text, line) => `${text}${line.join(": ")}\n`, ""),
+      }),
+      "/bin/pg_isready": () => ({ code: isUp() ? 0 : 2 }),
+      "/bin/psql": (args) => (isUp() ? { stdout: answer(args.at(-1) ?? "") } : { code: 2, stderr: "no server" }),
     },
   });
-  return world;
+
+  /** A server that runs is ready at once, and says so in its lock file. */
+  const context: FakeWorld["context"] = (params, options) => {
+    const ctx = world.context(params, options);
+    const readText = async (path: string) =>
+      path === "/data/postmaster.pid" && isUp()
+        ? `${(await ctx.daemon.adopt()).identity?.pid}${"\n".repeat(7)}ready   \n`
+        : await ctx.fs.readText(path);
+    return { ...ctx, fs: { ...ctx.fs, readText } };
+  };
+  return { ...world, context, server };
 }

@@ -1,18 +1,24 @@
-// Reads the control file and the free space of a PostgreSQL data directory.
+// Reads a PostgreSQL data directory without its server: the control file, the lock file, the WAL and the free space.
 
 import type { Ctx } from "./parameters.ts";
-import { ENGLISH } from "./server.ts";
+import { contentAt, endOfRecord, type Geometry, historyOf, offsetOf, type Point, segmentOf } from "./wal.ts";
 
 /** State key for data in the middle of a rewind, which is not a valid database. */
 export const HALF_COPIED = "half-copied";
+/** With less free space, a disk counts as full. */
+export const FULL_BELOW_BYTES = 1024 * 1024;
+/** Labels in the output of programs are parsed. */
+export const ENGLISH = { LC_ALL: "C" } as const;
 
-export interface Control {
+export interface Control extends Geometry {
   readonly database: string;
   /** It was a primary and shut down cleanly. */
   readonly isShutDown: boolean;
-  readonly checkpoint: { readonly history: string; readonly offset: number };
+  /** It is a standby that runs, or has not shut down cleanly. */
+  readonly isInRecovery: boolean;
+  readonly checkpoint: Point;
   /** How far a standby has to replay before it is consistent. */
-  readonly needed: { readonly history: string; readonly offset: number };
+  readonly needed: Point;
   /** The primary's values of the settings that must not be lower on a standby. */
   readonly limits: ReadonlyMap<string, number>;
 }
@@ -25,21 +31,30 @@ const LIMITS = {
   max_prepared_transactions: "max_prepared_xacts",
   max_locks_per_transaction: "max_locks_per_xact",
 } as const;
+/** The line of postmaster.pid that has the server's status. */
+const STATUS_LINE = 7;
 
-/** `16/B374D848` in bytes. */
-export function offsetOf(lsn: string): number {
-  const [high = "0", low = "0"] = lsn.split("/");
-  return Number.parseInt(high, 16) * 2 ** 32 + Number.parseInt(low, 16);
+export async function hasFile({ fs, params }: Ctx, name: string): Promise<boolean> {
+  return (await fs.readText(`${params.dataDirectory}/${name}`)) !== undefined;
 }
 
-/** A timeline as in the names of WAL files. */
-export function historyOf(timeline: number): string {
-  return timeline.toString(16).toUpperCase().padStart(8, "0");
+export async function hasData(ctx: Ctx): Promise<boolean> {
+  return (await ctx.state.get(HALF_COPIED)) === undefined && (await hasFile(ctx, "PG_VERSION"));
 }
 
-export async function hasData({ fs, params, state }: Ctx): Promise<boolean> {
-  if ((await state.get(HALF_COPIED)) !== undefined) return false;
-  return (await fs.readText(`${params.dataDirectory}/PG_VERSION`)) !== undefined;
+export async function isStandby(ctx: Ctx): Promise<boolean> {
+  return await hasFile(ctx, "standby.signal");
+}
+
+/** `starting`, `ready` or `stopping`. Undefined if the lock file is not this instance's. */
+export async function postmasterStatus({ daemon, fs, params }: Ctx): Promise<string | undefined> {
+  const lines = (await fs.readText(`${params.dataDirectory}/postmaster.pid`))?.split("\n") ?? [];
+  return lines[0] === `${(await daemon.adopt()).identity?.pid}` ? lines[STATUS_LINE]?.trim() : undefined;
+}
+
+/** Whether the server has begun to accept connections. */
+export async function isReady(ctx: Ctx): Promise<boolean> {
+  return (await postmasterStatus(ctx)) === "ready";
 }
 
 export async function readControl({ params, run }: Ctx): Promise<Control> {
@@ -53,10 +68,34 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
   return {
     database: field("Database system identifier"),
     isShutDown: field("Database cluster state") === "shut down",
+    isInRecovery: field("Database cluster state") === "in archive recovery",
     checkpoint: point("Latest checkpoint's TimeLineID", "Latest checkpoint location"),
     needed: point("Min recovery ending loc's timeline", "Minimum recovery ending location"),
+    pageBytes: Number(field("WAL block size")),
+    segmentBytes: Number(field("Bytes per WAL segment")),
     limits: new Map(Object.entries(LIMITS).map(([name, label]) => [name, Number(field(`${label} setting`))])),
   };
+}
+
+/** The end of the WAL record at a position, by the length with which each record begins. Undefined if there is none. */
+export async function readRecordEnd(ctx: Ctx, start: Point, geometry: Geometry): Promise<number | undefined> {
+  const { dataDirectory, user } = ctx.params;
+  const file = `${dataDirectory}/pg_wal/${segmentOf(start, geometry.segmentBytes)}`;
+  const skip = `-j${contentAt(start.offset, geometry) % geometry.segmentBytes}`;
+  const { stdout } = await ctx.run("od", ["-An", "-tu4", "-N4", skip, file], { user, allowFailure: true });
+
+  const recordBytes = Number(stdout);
+  return recordBytes > 0 ? endOfRecord(start.offset, recordBytes, geometry) : undefined;
+}
+
+/** The sizes of the files with this suffix in a directory below pg_wal, by name without the suffix, sorted. */
+export async function listWalFiles(ctx: Ctx, directory: string, suffix: string): Promise<ReadonlyMap<string, number>> {
+  const { dataDirectory, user } = ctx.params;
+  const args = [`${dataDirectory}/pg_wal/${directory}`, "-maxdepth", "1", "-name", `*${suffix}`, "-printf", "%f/%s\\n"];
+  const { stdout } = await ctx.run("find", args, { user, allowFailure: true });
+
+  const files = [...stdout.matchAll(/^(.+)\/(\d+)$/gm)].sort();
+  return new Map(files.map(([, name = "", bytes]) => [name.slice(0, -suffix.length), Number(bytes)]));
 }
 
 /** The minimum over these directories' disks. Default: those of the data and the WAL. */

@@ -3,8 +3,9 @@
 
 import { AgentError, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "../replication/json.ts";
+import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { ENGLISH, sql } from "./server.ts";
+import { sql } from "./session.ts";
 
 const STAGING = ".systole-copy";
 const WAL = "pg_wal";
@@ -29,7 +30,8 @@ export const CopyPlan = Type.Object({ data: Directory, linked: Type.Array(Direct
 export type CopyPlan = Static<typeof CopyPlan>;
 
 const Tablespaces = Type.Array(Type.Object({ link: Type.String(), location: Type.String(), bytes: Type.Number() }));
-const TABLESPACES = `SELECT json_agg(json_build_object('link', 'pg_tblspc/' || oid, 'location', pg_tablespace_location(oid),
+/** Adding up the files of a large database takes long. */
+const TABLESPACES = `SET statement_timeout = 0; SELECT json_agg(json_build_object('link', 'pg_tblspc/' || oid, 'location', pg_tablespace_location(oid),
 'bytes', pg_tablespace_size(oid))) FROM pg_tablespace`;
 
 export function directoriesOf({ data, linked }: CopyPlan): readonly Directory[] {
@@ -78,9 +80,20 @@ export async function missingTablespace({ params, run }: Ctx): Promise<string | 
   return link === "" ? undefined : (await run("realpath", ["-m", link], { user: params.user })).stdout.trim();
 }
 
+export async function canWrite(ctx: Ctx, path: string): Promise<boolean> {
+  return await succeeds(ctx, "test", "-w", path);
+}
+
+/** Finds a tablespace of the primary whose directory this node lacks. */
+export async function absentLocation(ctx: Ctx, primary: string): Promise<string | undefined> {
+  const locations = (await sql(ctx, "SELECT pg_tablespace_location(oid) FROM pg_tablespace", primary)).split("\n");
+  for (const location of locations) if (location.startsWith("/") && !(await canWrite(ctx, location))) return location;
+  return undefined;
+}
+
 async function renameProblem(ctx: Ctx, path: string): Promise<string | undefined> {
   if (await succeeds(ctx, "mountpoint", "-q", path)) return `${path} is a mount point. Use a directory below it.`;
-  if (await succeeds(ctx, "test", "-w", parentOf(path))) return undefined;
+  if (await canWrite(ctx, parentOf(path))) return undefined;
   return `${ctx.params.user} cannot write to ${parentOf(path)}. Create that directory, and give it to this user.`;
 }
 
@@ -90,7 +103,7 @@ async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Pro
   const problem = await renameProblem(ctx, path);
   if (source.link !== "") {
     const entries = await entriesOf(ctx, path);
-    if (problem !== undefined && entries.length === 0 && (await succeeds(ctx, "test", "-w", path)))
+    if (problem !== undefined && entries.length === 0 && (await canWrite(ctx, path)))
       return { ...source, path, target: path };
     // Servers of different versions can share the location of a tablespace, with one entry each.
     const isOwn = ownPaths.includes(path) && (source.link === WAL || entries.length === 1);

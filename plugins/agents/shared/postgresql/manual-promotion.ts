@@ -2,8 +2,8 @@
 
 import { isManuallyPromoted, recordManualPromotion } from "../replication/election.ts";
 import { readRecord } from "../replication/record.ts";
+import { isStandby } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { isStandby } from "./server.ts";
 
 const MANUAL_PROMOTION_KEY = "rival";
 

@@ -4,6 +4,9 @@ import { type Context, Duration, Type } from "systole/sdk";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
 
+const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+const USER_NAME = { title: "the name of a user", pattern: "^[A-Za-z_][\\w.-]*$" };
+
 export interface Parameters extends ReplicationParameters {
   readonly dataDirectory: string;
   readonly walDirectory?: string;
@@ -14,6 +17,9 @@ export interface Parameters extends ReplicationParameters {
   readonly addresses: string[];
   readonly synchronous?: "on" | "preferred" | "off";
   readonly user: string;
+  readonly replicationUser?: string;
+  readonly sslmode?: (typeof SSL_MODES)[number];
+  readonly sslrootcert?: string;
   readonly killAfter: number;
 }
 
@@ -63,22 +69,45 @@ export const parameters = Type.Object({
   }),
   takeDataOf: lossParameter(),
   user: Type.String({
-    description:
-      "User to run as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`)",
-    title: "the name of a user",
-    pattern: "^[A-Za-z_][\\w.-]*$",
+    description: "User to run as, and a superuser of the database that can log in by the local socket",
+    ...USER_NAME,
     default: "postgres",
   }),
-  killAfter: Duration("Time for a clean shutdown, after which the server is killed", { defaultMs: 30_000 }),
+  replicationUser: Type.Optional(
+    Type.String({
+      description: "Role that logs in from node to node (`pg_hba.conf`, `.pgpass`). Without it, `user` does",
+      ...USER_NAME,
+    }),
+  ),
+  sslmode: Type.Optional(
+    Type.Enum(SSL_MODES, { description: "TLS from node to node, as in libpq. Without it, libpq uses `prefer`" }),
+  ),
+  sslrootcert: Type.Optional(
+    path(
+      "Certificate authority for `verify-ca` and `verify-full`. Without it, `~/.postgresql/root.crt` of `user`",
+      "/etc/postgresql/ca.crt",
+    ),
+  ),
+  killAfter: Duration("Time for a clean shutdown, after which the server is killed unless it is saving data", {
+    defaultMs: 30_000,
+  }),
 });
 
 export const permissions = {
   run: [
     "{binaries}/psql -XAtq -d * -c *",
+    "{binaries}/pg_isready -q -d * -t *",
     "{binaries}/pg_controldata {dataDirectory}",
     "{binaries}/postgres -C * -D {dataDirectory} ...",
     "touch {dataDirectory}/standby.signal",
-    "touch {dataDirectory}/pg_wal/*",
+    "touch {dataDirectory}/pg_wal/archive_status/* ...",
+    "rm -f {dataDirectory}/pg_wal/archive_status/* ...",
+    "dd of={dataDirectory}/pg_wal/*.history conv=fsync status=none",
+    "rm -f {dataDirectory}/pg_wal/*.history",
+    "find {dataDirectory}/pg_wal/* -maxdepth 1 -name * -printf *",
+    "od -An -tu4 -N4 -j* {dataDirectory}/pg_wal/*",
+    "pgrep -f -P * walsender",
+    "rm -f {dataDirectory}/recovery.signal",
     "rm -f {dataDirectory}/standby.signal",
     "dd of={dataDirectory}/postgresql.auto.conf.new conv=fsync status=none",
     "mv -T {dataDirectory}/postgresql.auto.conf.new {dataDirectory}/postgresql.auto.conf",
@@ -115,8 +144,11 @@ export const permissions = {
     "{dataDirectory}/PG_VERSION",
     "{dataDirectory}/postgresql.auto.conf",
     "{dataDirectory}/standby.signal",
+    "{dataDirectory}/recovery.signal",
     "{dataDirectory}/backup_label",
+    "{dataDirectory}/global/pg_control",
     "{dataDirectory}/postmaster.pid",
+    "/proc/*/status",
     "/proc/sys/kernel/random/boot_id",
   ],
   ...REPLICATION_PERMISSIONS,

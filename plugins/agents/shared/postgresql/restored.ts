@@ -21,6 +21,11 @@ export async function isRestored({ state }: Ctx): Promise<boolean> {
   return (await state.get(RESTORED)) !== undefined;
 }
 
+/** Called when the data turns out to lack WAL that it had received. */
+export async function distrustData({ state }: Ctx): Promise<void> {
+  await state.set(RESTORED, "yes");
+}
+
 /** Called when the data is a new copy, has a catch-up target, or was promoted. */
 export async function trustData(ctx: Ctx): Promise<void> {
   await checkForRestore(ctx);

@@ -1,9 +1,11 @@
 // Manages the agent's settings in postgresql.auto.conf. It edits the file, because a stopped or recovering server accepts no ALTER SYSTEM.
 
-import { readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { configurationFile, connectionTo } from "./server.ts";
+import { connectionTo } from "./session.ts";
+import { slotOf } from "./slots.ts";
 
+/** From this version on, a standby can synchronize logical slots, for which it connects to a database. */
+const SLOT_SYNC_VERSION = 17;
 /** Both ends detect a dead connection after this time. A stopping primary waits as long for an unreachable standby. */
 const LINK_TIMEOUT = "15s";
 /** A name in `synchronous_standby_names` that no standby has. It marks the value as the agent's. */
@@ -47,35 +49,22 @@ export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
   if (await configure(ctx, settings)) await ctx.daemon.signal("SIGHUP");
 }
 
-/** Options that raise settings to the primary's values. A standby refuses to start with lower ones, and every instance starts as a standby. */
-export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
-  const { binaries, dataDirectory, user } = ctx.params;
-  const options: string[] = [];
-  for (const [name, needed] of (await readControl(ctx)).limits) {
-    const args = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
-    const { stdout } = await ctx.run(`${binaries}/postgres`, args, { user, allowFailure: true });
-    if (Number.parseInt(stdout, 10) < needed) options.push(`--${name}=${needed}`);
-  }
-  return options;
-}
-
-/** The replication slot of a node. Slot names allow fewer characters than node names. */
-export function slotOf(node: string): string {
-  return `systole_${node.replace(/[^a-z0-9]/g, (character) => `_${character.charCodeAt(0).toString(16)}`)}`.slice(
-    0,
-    63,
-  );
-}
-
 /** Settings for following the server on that node, or none. */
-export function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Settings {
-  const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}`;
+export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Promise<Settings> {
+  const version = Number(await ctx.fs.readText(`${ctx.params.dataDirectory}/PG_VERSION`));
+  const database = version >= SLOT_SYNC_VERSION ? " dbname=postgres" : "";
+  const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}${database}`;
   return {
     primary_conninfo: node === undefined ? "" : `${connectionTo(ctx, node)} ${options}`,
     primary_slot_name: node !== undefined && hasSlot ? slotOf(ctx.node) : "",
     wal_receiver_timeout: LINK_TIMEOUT,
     wal_retrieve_retry_interval: "1s",
   };
+}
+
+/** Whether the parameter `synchronous` makes commits wait, given the standbys that are in sync. */
+export function waitsFor({ params }: Ctx, inSync: readonly string[]): boolean {
+  return params.synchronous === "on" || (params.synchronous === "preferred" && inSync.length > 0);
 }
 
 /** With `waits`, commits wait for any one node. The list does not track node health, so no commit can slip through while it changes. */

@@ -1,9 +1,8 @@
-// Monitors a running PostgreSQL standby: follows the primary and repairs replication, or stands for election.
+// Monitors a running PostgreSQL standby that has a primary: follows it, and repairs replication.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { refusalAdvice } from "../replication/advice.ts";
 import { recordContact } from "../replication/contact.ts";
-import { isAccepted, publishPosition, publishUnfit, SCORES, standForElection } from "../replication/election.ts";
+import { SCORES } from "../replication/election.ts";
 import {
   hasRegressed,
   isAdmitted,
@@ -11,39 +10,38 @@ import {
   predatesManualPromotion,
   recordForLegacy,
   recordHighWater,
-  registerFollower,
   reportFollower,
 } from "../replication/follower.ts";
 import type { Peer } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
-import { reachOf } from "../replication/rules.ts";
-import { beginRewind, RECOVERING, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
-import { freeBytes, readControl } from "./files.ts";
+import { followBacklog } from "./archive.ts";
+import { replayPenalty } from "./candidate.ts";
+import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
+import { RESTARTED } from "./failed-replay.ts";
+import { readControl } from "./files.ts";
+import { RECHECK_MS, RECOVERING } from "./jobs.ts";
+import { canLowerLimits, raisedLimitsProblem } from "./limits.ts";
+import { checkLogins, loginProblem } from "./logins.ts";
 import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
+import { acksOf, positionOf, type Reading, readIfReady, replayLagBytes } from "./reading.ts";
 import { isRestored, trustData } from "./restored.ts";
-import { acksOf, positionOf, type Reading, readIfReady, sql } from "./server.ts";
-import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
-import { advanceWal, DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
+import { sql } from "./session.ts";
+import { createSlotsSql, DROP_SLOTS, dropSlotsSql, slotOf } from "./slots.ts";
+import { bringUp } from "./startup.ts";
+import { advanceWal, diagnose, follow } from "./upstream.ts";
 
-/** A promotion writes a WAL segment, and the next one follows soon. */
-const ROOM_TO_PROMOTE_BYTES = 32 * 1024 * 1024;
-const RECHECK_MS = 500;
 /** Twice the `wal_retrieve_retry_interval` that the agent sets. */
 const RECONNECT_MS = 2_000;
 const PAUSED =
   "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To go on: SELECT pg_wal_replay_resume()";
-
-/** Resolves with whether the upstream has changed. */
-export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
-  // A node that left with its services running has no attributes, but still has its slots.
-  if (legacy === undefined && (await isConfigured(ctx, upstreamSettings(ctx, node, true)))) return false;
-  const settings = upstreamSettings(ctx, node, notice !== undefined);
-  if (await isConfigured(ctx, settings)) return false;
-  await registerFollower(ctx);
-  await reconfigure(ctx, settings);
-  return true;
-}
+const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
+  idle: "replay is done",
+  working: "replay is behind",
+  blocked: "a query blocks the replay",
+  delayed: "replay is delayed",
+  paused: "replay is paused",
+};
 
 /** Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts connections. */
 async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number): Promise<ResourceReport | string> {
@@ -51,7 +49,7 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number)
   try {
     const diagnosis = await diagnose(ctx, primary.node, own);
     if (diagnosis === "foreign") return await waitAsForeign(ctx);
-    if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
+    if (primary.notice !== undefined) await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
     if (diagnosis === "compatible" && isReady && own.history !== (await readRecord(ctx.record))?.history)
       await advanceWal(ctx, primary.node, received);
     if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
@@ -86,12 +84,44 @@ async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> 
   await trustData(ctx);
 }
 
-/** Whether the record describes this data, or that does not matter. */
-async function isTrusted(ctx: Ctx, own: Position): Promise<boolean> {
-  const record = await readRecord(ctx.record);
-  if (record === undefined || (await isAccepted(ctx, record))) return true;
-  if (record.isClosed && reachOf(record, own) >= record.floor) return true;
-  return !(await isRestored(ctx)) && !(await hasRegressed(ctx, own));
+/** A former primary's own logical slots keep it from synchronizing the primary's slots of the same names. */
+async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary: Peer): Promise<void> {
+  const own = failoverSlots.filter(({ isSynced }) => !isSynced).map(({ name }) => name);
+  if (own.length === 0) return;
+
+  const query = "SELECT slot_name FROM pg_replication_slots WHERE failover";
+  const upstream = (await sql(ctx, query, primary.node).catch(() => "")).split("\n");
+  const superseded = own.filter((name) => upstream.includes(name));
+  if (superseded.length > 0) await sql(ctx, dropSlotsSql(superseded));
+}
+
+async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean) {
+  const replayed = { ...positionOf(reading), offset: reading.applied };
+  for (const key of [UNPROVEN, RESTARTED]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);
+  if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
+  if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
+
+  if (mayRepair) {
+    // This completes the restart by which the operator has lowered them.
+    if (await canLowerLimits(ctx, reading)) {
+      await ctx.schedule.recheck(RECHECK_MS);
+      return (await bringUp(ctx)) ?? RECOVERING;
+    }
+    await followBacklog(ctx, reading, primary);
+    await dropSupersededSlots(ctx, reading, primary);
+  }
+
+  const logins = await checkLogins(ctx);
+  const penalty = replayPenalty(reading);
+  const report = await reportFollower(ctx, primary, undefined, { penalty, refusedBy: logins.refusedBy });
+  const paused = reading.replay === "paused" ? PAUSED : undefined;
+  const degraded = paused ?? report.degraded ?? loginProblem(logins) ?? raisedLimitsProblem(ctx, reading);
+  return {
+    ...report,
+    figures: { ...report.figures, replayLagBytes: replayLagBytes(reading) },
+    ...(penalty === 0 ? {} : { detail: `${report.detail}, ${REPLAY_DETAILS[reading.replay]}` }),
+    ...(degraded === undefined ? {} : { degraded }),
+  };
 }
 
 /** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
@@ -120,13 +150,8 @@ export async function monitorFollower(
   await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
   if (await isLegacy(ctx, primary))
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
-  if (isStreaming) {
-    if ((await ctx.state.get(UNPROVEN)) !== undefined) await ctx.state.remove(UNPROVEN);
-    if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
-    if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
-    const report = await reportFollower(ctx, primary);
-    return reading.isPaused ? { ...report, degraded: PAUSED } : report;
-  }
+  if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
+
   // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
   const outcome =
@@ -134,29 +159,4 @@ export async function monitorFollower(
       ? await repair(ctx, primary, replayed, reading.offset)
       : `It is not connected to ${primary.node}.`;
   return typeof outcome === "string" ? await reportFollower(ctx, primary, outcome) : outcome;
-}
-
-/** Monitors a standby while there is no primary. `isImminent`: a promotion is about to begin. */
-export async function monitorCandidate(
-  ctx: Ctx,
-  reading: Reading | undefined,
-  isImminent: boolean,
-): Promise<ResourceReport> {
-  await ctx.schedule.recheck(RECHECK_MS);
-  const own = reading?.isSettled === true ? positionOf(reading) : undefined;
-  if (own === undefined || !(await isTrusted(ctx, own))) {
-    await ctx.promotionScore(SCORES.never);
-    await (own === undefined ? publishPosition(ctx, undefined) : publishUnfit(ctx));
-    const reason = "its data was restored from a backup, and may lack writes that it had";
-    return own === undefined
-      ? RECOVERING
-      : { state: "running", degraded: await refusalAdvice(ctx, { code: "behind", reason }) };
-  }
-  const isFull = (await freeBytes(ctx)) < ROOM_TO_PROMOTE_BYTES;
-  const { refusal, newer } = await standForElection(ctx, own, { isImminent, isAble: !isFull });
-  // The newest copy may be barred from promotion. The others fetch its WAL, and qualify by that.
-  if (newer !== undefined) await reconfigure(ctx, upstreamSettings(ctx, newer, false));
-  const report = { state: "running", detail: "no primary" } as const;
-  if (refusal !== undefined) return { ...report, degraded: await refusalAdvice(ctx, refusal) };
-  return isFull ? { ...report, degraded: "It cannot be promoted, because its disk is full. Make room." } : report;
 }

@@ -124,11 +124,20 @@ export async function publishUnfit(ctx: Instance): Promise<void> {
   await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
 }
 
-/** Publishes and evaluates the position, and sets the score. `isImminent`: a promotion is about to begin. `isAble`: the server could be promoted. */
+export interface Candidacy {
+  /** A promotion is about to begin. */
+  readonly isImminent: boolean;
+  /** The server could be promoted. */
+  readonly isAble: boolean;
+  /** Points off its score for the time that its promotion would take. */
+  readonly penalty?: number;
+}
+
+/** Publishes and evaluates the position, and sets the score. */
 export async function standForElection(
   ctx: Instance,
   own: Position,
-  { isImminent, isAble }: { readonly isImminent: boolean; readonly isAble: boolean },
+  { isImminent, isAble, penalty = 0 }: Candidacy,
 ): Promise<Verdict> {
   await endContact(ctx);
   await publishPosition(ctx, own);
@@ -137,8 +146,8 @@ export async function standForElection(
   if (isImminent) await untilPeersPublished(ctx, term);
   const verdict = await verdictOf(ctx, record, own);
   const best = record?.primary === ctx.node ? SCORES.lastPrimary : SCORES.replica;
-  const score =
-    verdict.refusal !== undefined || !isAble ? SCORES.never : verdict.newer === undefined ? best : SCORES.older;
+  const able = verdict.newer !== undefined ? SCORES.older : penalty > 0 ? SCORES.replica - penalty : best;
+  const score = verdict.refusal !== undefined || !isAble ? SCORES.never : able;
   await ctx.promotionScore(score);
   if (isImminent && score !== best) await publish(ctx, { role: "replica", term, position: own, score });
   return verdict;
@@ -184,6 +193,8 @@ export interface PromotionTerms {
   /** The name of the new history, given the last one. */
   readonly nextHistory: (last: string | undefined) => string;
   readonly acks: number;
+  /** What the agent knows of the new history. Its `floor` may be before the position by an incomplete record. */
+  readonly details?: Partial<Pick<ReplicationRecord, "parent" | "floor" | "forks" | "isUnverified">>;
 }
 
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
@@ -211,6 +222,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       acks: terms.acks,
       followers,
       joins: 0,
+      ...terms.details,
       ...(manualHistory === undefined ? {} : { manualHistory }),
       ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
     };

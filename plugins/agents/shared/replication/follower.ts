@@ -1,8 +1,8 @@
 // Follower side of replication: registration in the record, promotion score and status report.
 
 import type { ResourceReport } from "systole/sdk";
-import { SCORES, termOf } from "./election.ts";
-import { type Instance, type Peer, publish, readPeers } from "./peers.ts";
+import { type Candidacy, SCORES, termOf } from "./election.ts";
+import { type Instance, type Notice, type Peer, publish, readPeers } from "./peers.ts";
 import { NotCommitted, nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
 /** State key for a position that the data has reached. */
@@ -21,7 +21,7 @@ export async function registerFollower(ctx: Instance): Promise<void> {
 
 /** Whether data may be rewound to this primary or replaced from it. A primary of release 5ee2072 has passed that release's rules. */
 export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer): boolean {
-  if (record === undefined || record.primary === primary.node) return true;
+  if (record === undefined || record.primary === primary.node) return record?.isUnverified !== true;
   return (primary.legacy?.generation ?? 0) > record.term;
 }
 
@@ -77,11 +77,16 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
   });
 }
 
-/** Sets the score and builds the report. `problem`: why it does not stream. */
-export async function reportFollower(ctx: Instance, primary: Peer, problem?: string): Promise<ResourceReport> {
+/** Sets the score and builds the report. `problem`: why it does not stream. `penalty`: as for an election. The rest is published. */
+export async function reportFollower(
+  ctx: Instance,
+  primary: Peer,
+  problem?: string,
+  { penalty = 0, ...notice }: Pick<Candidacy, "penalty"> & Pick<Notice, "refusedBy"> = {},
+): Promise<ResourceReport> {
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
-  await publish(ctx, { role: "replica" });
-  await ctx.promotionScore(isInSync ? SCORES.replica : SCORES.never);
+  await publish(ctx, { role: "replica", ...notice });
+  await ctx.promotionScore(isInSync ? SCORES.replica - penalty : SCORES.never);
   if (!isInSync || problem !== undefined) await ctx.schedule.recheck(1_000);
   const lag = primary.notice?.lags?.find(({ node }) => node === ctx.node);
   const { bytes: lagBytes = 0, ms: lagMs = 0 } = lag ?? {};

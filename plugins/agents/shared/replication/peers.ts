@@ -2,7 +2,7 @@
 
 import { type Backoff, type Context, pollUntil, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "./json.ts";
-import { Position } from "./record.ts";
+import { ArchiveBacklog, Position } from "./record.ts";
 
 export const REPLICATION_PERMISSIONS = {
   attributes: ["replication-{resource}", "data-of-{resource}"],
@@ -32,6 +32,10 @@ const Notice = Type.Object({
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
   /** For a primary: it accepts writes, but its agent cannot measure the replicas. */
   isUnmonitored: Type.Optional(Type.Boolean()),
+  /** For a primary that archives its log. */
+  backlog: Type.Optional(ArchiveBacklog),
+  /** For a replica: the nodes that would not let it replicate. */
+  refusedBy: Type.Optional(Type.Array(Type.String())),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),
 });

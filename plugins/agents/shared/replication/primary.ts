@@ -5,13 +5,21 @@ import { isManuallyPromoted, SCORES, termOf } from "./election.ts";
 import {
   type Instance,
   mayFollow,
+  type Notice,
   type Peer,
   publish,
   publishedGeneration,
   publishGeneration,
   readPeers,
 } from "./peers.ts";
-import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
+import {
+  type ArchiveBacklog,
+  nodeSet,
+  type Position,
+  type ReplicationRecord,
+  readRecord,
+  updateRecord,
+} from "./record.ts";
 
 export interface Link {
   readonly node: string;
@@ -117,11 +125,12 @@ async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { d
   };
 }
 
-/** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. */
+/** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. `notice` is published. */
 export async function supervise(
   ctx: Instance,
   measurement: Measurement,
   mayWait: (inSync: readonly string[]) => boolean,
+  notice: Pick<Notice, "backlog"> = {},
 ): Promise<{ readonly report: ResourceReport; readonly record: ReplicationRecord | undefined }> {
   const { first, last, caughtUp } = measurement;
   const agesMs = await recordCaughtUp(ctx, caughtUp);
@@ -146,7 +155,13 @@ export async function supervise(
       return ageMs === undefined ? [] : [{ node, sinceMs: Date.now() - ageMs, offset: last.position.offset }];
     });
     const outOfSync = [...(current.outOfSync ?? []), ...leaving].filter(({ node }) => !inSync.includes(node));
-    const { accepted: _, rival: __, taken, ...next } = withFollowers({ ...current, outOfSync }, measurement, running);
+    const {
+      accepted: _,
+      rival: __,
+      backlog: ___,
+      taken,
+      ...next
+    } = withFollowers({ ...current, outOfSync }, measurement, running);
     const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
     return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
   });
@@ -155,7 +170,7 @@ export async function supervise(
     .filter((node) => !caughtUp.includes(node) || !record?.inSync.includes(node));
   const known = behind.filter((node) => agesMs.has(node) || lagBytes(node) > 0).slice(0, MAX_LAGS);
   const lags = known.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
-  await publish(ctx, { role: "primary", lags });
+  await publish(ctx, { role: "primary", lags, ...notice });
   await ctx.promotionScore(SCORES.primary);
   const isBlocked =
     last.links.filter((link) => link.isAcknowledging && caughtUp.includes(link.node)).length < last.acks;
@@ -171,10 +186,15 @@ export async function supervise(
 }
 
 /** After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash apply. */
-export async function closeRecord(ctx: Instance, history: string, offset: number): Promise<void> {
+export async function closeRecord(
+  ctx: Instance,
+  history: string,
+  offset: number,
+  backlog?: ArchiveBacklog,
+): Promise<void> {
   await updateRecord(ctx.record, (record) =>
     record?.primary === ctx.node && record.history === history
-      ? { ...record, floor: offset, isClosed: true }
+      ? { ...record, floor: offset, isClosed: true, ...(backlog === undefined ? {} : { backlog }) }
       : undefined,
   ).catch((error: unknown) => ctx.log.warn(`The end of the primary's log was not recorded: ${String(error)}`));
 }

@@ -15,6 +15,14 @@ export const Position = Type.Object({
 export type Position = Static<typeof Position>;
 
 const Nodes = Type.Array(Type.String());
+const Point = Type.Object({ history: Type.String(), offset: Type.Number() });
+
+const Fork = Type.Object({ history: Type.String(), parent: Point });
+export type Fork = Static<typeof Fork>;
+
+/** What a primary has yet to archive: its log from `offset` on, and the files that describe these histories. */
+export const ArchiveBacklog = Type.Object({ offset: Type.Number(), histories: Type.Array(Type.String()) });
+export type ArchiveBacklog = Static<typeof ArchiveBacklog>;
 
 const ReplicationRecord = Type.Object({
   /** Counts promotions. */
@@ -23,11 +31,17 @@ const ReplicationRecord = Type.Object({
   database: Type.String(),
   history: Type.String(),
   /** Where this history forked from the previous one. */
-  parent: Type.Optional(Type.Object({ history: Type.String(), offset: Type.Number() })),
+  parent: Type.Optional(Point),
+  /** Where earlier histories forked, oldest first. */
+  forks: Type.Optional(Type.Array(Fork)),
+  /** The primary has claimed its role, and has yet to confirm that its history begins at `floor` or later. */
+  isUnverified: Type.Optional(Type.Boolean()),
   /** No copy that ends before this offset is promoted. */
   floor: Type.Number(),
   /** The primary has stopped cleanly, and wrote nothing after `floor`. */
   isClosed: Type.Boolean(),
+  /** As of that stop. */
+  backlog: Type.Optional(ArchiveBacklog),
   /** The replicas that are within the lag limits. */
   inSync: Nodes,
   /** Replicas that left `inSync` in this term: when each was last caught up, and the primary's offset when it left. */

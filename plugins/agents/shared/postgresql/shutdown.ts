@@ -1,0 +1,104 @@
+// Stops the local server. A fast shutdown writes a checkpoint, and then waits for the standbys and for the archiver.
+
+import { backoff, pollUntil } from "systole/sdk";
+import { isArchiving } from "./archive.ts";
+import { dequeue, enqueue, readQueue } from "./archive-queue.ts";
+import { readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { HUNG, SILENT_SINCE } from "./session.ts";
+import { stopStrayServer } from "./stray.ts";
+
+const FAST = { signal: "SIGINT", to: "leader" } as const;
+const IMMEDIATE = { signal: "SIGQUIT", to: "leader" } as const;
+/** Replaces `killAfter`: waiting for a hung server would only delay the failover. */
+const HUNG_GRACE_MS = 3_000;
+/** Share of the remaining time after which the server is killed, because a stop that times out gets the node fenced. */
+const GRACE_SHARE = 0.8;
+/** The default grace period of `daemon.stop`, which the node renews while the server saves data. */
+const RENEWED_GRACE_MS = 5_000;
+/** For the file that the archiver is working on. An interrupted command may leave a part of it in the archive. */
+const ARCHIVER_GRACE_MS = 3_000;
+const STEP_MS = 500;
+const POLLING = backoff(5, 40);
+
+/** Resolves with whether the server has exited within this time. */
+type ExitWait = (timeoutMs: number) => Promise<boolean>;
+
+/** Empties the archiver's queue, except for the file that it is working on. Resolves with the files that were removed. */
+async function truncateQueue(ctx: Ctx): Promise<readonly string[]> {
+  for (;;) {
+    const [current, ...rest] = await readQueue(ctx);
+    await dequeue(ctx, rest);
+    if (rest.length === 0 || (await readQueue(ctx)).includes(current ?? "")) return rest;
+    // It may have begun the next one.
+    await enqueue(ctx, rest);
+  }
+}
+
+/** True if that is not known. */
+async function isSendingWal(ctx: Ctx): Promise<boolean> {
+  const args = ["-f", "-P", `${(await ctx.daemon.adopt()).identity?.pid}`, "walsender"];
+  const result = await ctx.run("pgrep", args, { allowFailure: true }).catch(() => undefined);
+  return result?.code !== 1;
+}
+
+/** Ends a shutdown that has written its checkpoint, and leaves the archiver's backlog to the next primary. */
+async function abandonArchiver(ctx: Ctx, exitsWithin: ExitWait): Promise<void> {
+  const postponed = await truncateQueue(ctx);
+  try {
+    for (let waitMs = ARCHIVER_GRACE_MS; !(await exitsWithin(waitMs)); waitMs = STEP_MS) {
+      if (await isSendingWal(ctx)) continue;
+      ctx.log.warn("Interrupting the archiver. The next primary archives the rest.");
+      return await ctx.daemon.stop(IMMEDIATE);
+    }
+  } finally {
+    await enqueue(ctx, postponed);
+  }
+}
+
+/** Waits until the server has exited, or has made no progress for `killAfter`. */
+async function watchShutdown(ctx: Ctx, exitsWithin: ExitWait, isUrgent: boolean): Promise<void> {
+  let lastLength = 0;
+  for (let idleMs = 0; idleMs < ctx.params.killAfter - RENEWED_GRACE_MS; idleMs += STEP_MS) {
+    if (await exitsWithin(STEP_MS)) return;
+    if (!(await isArchiving(ctx))) continue;
+
+    const { length } = await readQueue(ctx);
+    if (isUrgent && length > 0 && (await readControl(ctx)).isShutDown) return await abandonArchiver(ctx, exitsWithin);
+    if (length < lastLength) idleMs = 0;
+    lastLength = length;
+  }
+}
+
+function graceMs(ctx: Ctx, wantedMs: number): number {
+  return Math.floor(Math.min(wantedMs, ctx.remainingMs() * GRACE_SHARE));
+}
+
+async function shutDownFast(ctx: Ctx, isUrgent: boolean): Promise<void> {
+  let hasExited = false;
+  const stopping = ctx.daemon.stop({ ...FAST, graceMs: graceMs(ctx, Number.MAX_SAFE_INTEGER) }).finally(() => {
+    hasExited = true;
+  });
+  const exitsWithin: ExitWait = (timeoutMs) => pollUntil(ctx, { interval: POLLING, timeoutMs }, async () => hasExited);
+
+  const escalate = async (): Promise<void> => {
+    // A failed stop would fence the node.
+    await watchShutdown(ctx, exitsWithin, isUrgent).catch((error: unknown) =>
+      ctx.log.warn(`The progress of the shutdown is not known: ${String(error)}`),
+    );
+    if (!hasExited) await ctx.daemon.stop(FAST);
+  };
+  await Promise.all([stopping, escalate()]);
+}
+
+/** `isUrgent`: clients wait for the next primary, so the archiver's backlog must not delay it. */
+export async function stopServer(ctx: Ctx, isUrgent = true): Promise<void> {
+  const { daemon, params, state } = ctx;
+  const isHung = (await state.get(HUNG)) !== undefined;
+  const isAlive = (await daemon.adopt()).identity !== undefined;
+  if (isAlive && !isHung) await shutDownFast(ctx, isUrgent);
+  else await daemon.stop({ ...FAST, graceMs: graceMs(ctx, isHung ? HUNG_GRACE_MS : params.killAfter) });
+
+  await stopStrayServer(ctx, graceMs(ctx, params.killAfter));
+  for (const key of [HUNG, SILENT_SINCE]) if ((await state.get(key)) !== undefined) await state.remove(key);
+}

@@ -1,0 +1,37 @@
+// SQL for the agent's replication slots: one for each standby on the primary, and one on every server for the WAL that is not archived yet.
+
+/** No node's slot has this name. */
+export const ARCHIVE_SLOT = "systole__archive";
+
+/** SQL for the rows of the standbys' slots. */
+export const STANDBY_SLOTS = `pg_replication_slots WHERE starts_with(slot_name, 'systole_') AND slot_name <> '${ARCHIVE_SLOT}'`;
+
+/** A standby's slots from its time as the primary would only retain WAL. */
+export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM ${STANDBY_SLOTS} AND NOT active`;
+
+/** The replication slot of a node. Slot names allow fewer characters than node names. */
+export function slotOf(node: string): string {
+  const escaped = node.replace(/[^a-z0-9]/g, (character) => `_${character.charCodeAt(0).toString(16)}`);
+  return `systole_${escaped}`.slice(0, 63);
+}
+
+/** Slot names need no quoting: they have only letters, digits and underscores. */
+function arrayOf(names: readonly string[]): string {
+  return `ARRAY[${names.map((name) => `'${name}'`).join(", ")}]::name[]`;
+}
+
+/** Drops those of these slots that are not in use. */
+export function dropSlotsSql(names: readonly string[]): string {
+  return `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = ANY (${arrayOf(names)}) AND NOT active`;
+}
+
+/** Creates these slots, and replaces those that have exceeded `max_slot_wal_keep_size`. */
+export function createSlotsSql(names: readonly string[]): string {
+  return `${dropSlotsSql(names)} AND wal_status = 'lost';
+SELECT pg_create_physical_replication_slot(name, true) FROM unnest(${arrayOf(names)}) name WHERE name NOT IN (SELECT slot_name FROM pg_replication_slots)`;
+}
+
+/** Drops the slots of absent standbys that retain more WAL than this. */
+export function dropSlotsBeyondSql(bytes: number): string {
+  return `${DROP_SLOTS} AND pg_current_wal_flush_lsn() - restart_lsn > ${bytes}`;
+}
