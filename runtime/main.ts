@@ -366,6 +366,7 @@ async function assemble(
     onEvent: (event) => host.emit(event),
     onAttribute: (name, value, dampeningMs) => host.attribute(name, value, dampeningMs),
     onRecheck: (resource, afterMs, isEvent) => host.agents.recheck(resource, afterMs, isEvent),
+    onDiagnosis: (callId, text) => host.agents.diagnose(callId, secrets.redact(text)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster: clusterView(machine, losses),
   });

@@ -2,12 +2,15 @@
 // Sources: systemctl(1), systemd.unit(5), proc(5), and the behaviour of systemd 252.
 
 import type { RunResult } from "./context.ts";
+import { quotedOutput } from "./quoted-output.ts";
 import { planUnitDropIn, type Systemctl, unitStopArguments } from "./systemd-ordering.ts";
 
 /** The I/O that a `SystemdUnit` needs. */
 export interface SystemdAccess {
   /** Resolves whatever the exit code is. */
   systemctl(args: readonly string[]): Promise<RunResult>;
+  /** Resolves to its output, and soon: recovery waits for it. Without it, a failure quotes no output. */
+  journalctl?(args: readonly string[]): Promise<string>;
   /** Undefined if the file does not exist. */
   readText(path: string): Promise<string | undefined>;
   /** Also creates the directory. False if that is not allowed: a node that is not root may still be allowed to start units. */
@@ -20,6 +23,9 @@ export interface SystemdAccess {
 export function unitProperty({ stdout }: RunResult, name: string): string {
   return new RegExp(`^${name}=(.*)$`, "m").exec(stdout)?.[1] ?? "";
 }
+
+/** By `ExecMainCode`, which is the `si_code` of waitid(2). */
+const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by signal", 3: "by signal" };
 
 /** By unit name. A unit is active while its main process lives, and reading /proc costs a thirtieth of a query to systemd. */
 const mainProcesses = new Map<string, { readonly pid: string; readonly startTicks: string }>();
@@ -41,7 +47,8 @@ export class SystemdUnit {
 
   /** Runs `systemctl show`. Retries while systemd is busy: systemctl gives up after 25 s, whatever the operation's timeout is. */
   async show(): Promise<RunResult> {
-    const properties = "--property=LoadState,ActiveState,SubState,UnitFileState,Result,MainPID";
+    const properties =
+      "--property=LoadState,ActiveState,SubState,UnitFileState,Result,MainPID,ExecMainCode,ExecMainStatus,InvocationID";
     const result = await this.#access.systemctl(["show", properties, this.#name]);
     return /Failed to get properties: Connection timed out/.test(result.stderr) ? await this.show() : result;
   }
@@ -56,6 +63,19 @@ export class SystemdUnit {
     const startTicks = unitProperty(result, "ActiveState") === "active" ? await this.#startTicks(pid) : undefined;
     if (startTicks !== undefined) mainProcesses.set(this.#name, { pid, startTicks });
     return result;
+  }
+
+  /** Says how the unit has failed, with the last output of that run. `shown` is the result of `show`. */
+  async describeFailure(shown: RunResult): Promise<string> {
+    const [how, status] = [ENDINGS[unitProperty(shown, "ExecMainCode")], unitProperty(shown, "ExecMainStatus")];
+    const ending = how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
+
+    const invocation = unitProperty(shown, "InvocationID");
+    const args = ["--quiet", "--no-pager", "--output=cat", "--lines=5", `_SYSTEMD_INVOCATION_ID=${invocation}`];
+    const output = invocation === "" ? undefined : await this.#access.journalctl?.(args).catch(() => undefined);
+
+    const failure = `${this.#name} has failed (${unitProperty(shown, "Result")})`;
+    return `${failure}${ending}${quotedOutput(output ?? "")}. See: journalctl -u ${this.#name}`;
   }
 
   /** Installs the drop-in, and returns the arguments of `systemctl` that start the unit. */

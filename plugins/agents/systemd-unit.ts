@@ -15,6 +15,8 @@ import {
 const POLL_MS = 100;
 /** A unit of Type=simple is active before its program has done anything. One that fails within this time has not started. */
 const SETTLE_MS = 200;
+/** Recovery does not wait longer for the output of a failed unit. */
+const JOURNAL_TIMEOUT_MS = 1_000;
 /** Share of the stop timeout after which the unit is killed. */
 const GRACEFUL_STOP_SHARE = 0.8;
 /** Where version 2 of the control groups is mounted: alone, or beside version 1. */
@@ -48,7 +50,7 @@ function parseState(unit: string, shown: RunResult) {
     isActive: ["active", "reloading", "refreshing"].includes(active),
     file: unitProperty(shown, "UnitFileState"),
     detail: `${unitProperty(shown, "SubState")}, ${result}`,
-    failure: `${unit} has failed (${result}). See: journalctl -u ${unit}`,
+    shown,
   };
 }
 
@@ -63,6 +65,7 @@ const permissions = {
     "systemctl kill --signal=SIGKILL {unit}",
     "systemctl reset-failed {unit}",
     "systemctl daemon-reload",
+    "journalctl --quiet --no-pager --output=cat --lines=5 _SYSTEMD_INVOCATION_ID=*",
     "mkdir -p /run/systemd/system/{unit}.d",
   ],
   read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/{unit}.d/50-systole.conf"],
@@ -71,9 +74,14 @@ const permissions = {
 
 type Ctx = Context<{ readonly unit: string }, typeof permissions>;
 
-function unitOf({ fs, log, params: { unit }, run }: Ctx): SystemdUnit {
+function unitOf({ fs, log, params: { unit }, remainingMs, run, sleep }: Ctx): SystemdUnit {
   return new SystemdUnit(unit, {
     systemctl: (args) => systemctl(run, args),
+    journalctl: (args) =>
+      Promise.race([
+        run("journalctl", args, { allowFailure: true }).then(({ stdout }) => stdout),
+        sleep(Math.min(JOURNAL_TIMEOUT_MS, remainingMs() / 2)).then(() => ""),
+      ]),
     readText: (path) => fs.readText(path),
     async writeDropIn(directory, path, text) {
       const { code, stderr } = await run("mkdir", ["-p", directory], { allowFailure: true });
@@ -157,13 +165,13 @@ export default defineResourceAgent({
     const { unit } = ctx.params;
     const shown = await unitOf(ctx).monitor();
     if (shown === "running") return shown;
-    const { load, active, isActive, detail, failure } = parseState(unit, shown);
+    const { load, active, isActive, detail } = parseState(unit, shown);
     if (isActive) return "running";
     if (active === "inactive" && load !== "not-found" && (await hasProcesses(ctx)))
       return { failed: `${unit} is inactive, but processes of it still run. See: systemctl status ${unit}` };
     if (active === "inactive" || load === "not-found") return "stopped";
     // systemd keeps the failure until the next start.
-    if (active === "failed") return { failed: failure, final: true };
+    if (active === "failed") return { failed: await unitOf(ctx).describeFailure(shown), final: true };
     return { failed: `systemd says that ${unit} is ${active} (${detail})` };
   },
   async start(ctx) {
@@ -183,7 +191,7 @@ export default defineResourceAgent({
     let now = await readState(ctx);
     for (; now.active === "activating" || now.active === "deactivating"; now = await readState(ctx))
       await sleep(POLL_MS);
-    if (now.active === "failed") throw new AgentError("generic", now.failure);
+    if (now.active === "failed") throw new AgentError("generic", await unitOf(ctx).describeFailure(now.shown));
     if (!now.isActive)
       throw new AgentError(
         "generic",

@@ -11,7 +11,7 @@ import { findUserName, type Group, type User } from "../os/system-names.ts";
 import { validateParams } from "../protocol/control/request-line.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
 
-/** `readOnly` may read everything but secrets. `change` may do everything. */
+/** `readOnly` may read everything but secrets and the output of services. `change` may do everything. */
 export type Role = "readOnly" | "change";
 
 /** The role that each method requires. Responses to read-only callers are redacted (redactor.ts). */
@@ -42,6 +42,8 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "key-change": "change",
   /** A backup contains secrets. */
   backup: "change",
+  /** The output of a service may contain secrets and personal data. */
+  "resource-output": "change",
   "cib-change": "change",
   "alert-test": "change",
   "cluster-tool": "change",
@@ -64,6 +66,8 @@ export interface Caller {
   readonly uid: number;
   /** `ann@n1` */
   readonly user: string;
+  /** An administrator who has made the connection read-only, but still gets the output that failures quote. */
+  readonly seesOutput?: boolean;
 }
 
 /** The user of this process. */
@@ -140,6 +144,11 @@ function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
   return name === "crm_ticket" && quick === true;
 }
 
+const REVEALS: Partial<Record<ApiMethod, string>> = {
+  backup: "would show its secrets",
+  "resource-output": "would show the output of a service",
+};
+
 /** @throws SystoleError `not-allowed` */
 export function authorize({ role, uid, user }: Caller, method: ApiMethod, params: unknown, access: Access): void {
   const { change, booth } = access;
@@ -147,7 +156,7 @@ export function authorize({ role, uid, user }: Caller, method: ApiMethod, params
   if (uid === booth?.uid && isQuickTicketCall(method, params)) return;
 
   const [name = ""] = user.split("@");
-  const what = method === "backup" ? "would show its secrets" : "changes something";
+  const what = REVEALS[method] ?? "changes something";
   const next =
     change === undefined
       ? "Run it as root."

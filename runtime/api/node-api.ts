@@ -23,6 +23,7 @@ import type { NodeHost } from "../node/node-host.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
 import { collectLinks } from "../node/rpc/links.ts";
+import { collectOutput } from "../node/rpc/output.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
@@ -111,6 +112,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       transport: deps.config.transport.name,
       nodes: await collectLinks(host.rpc, deps.config.nodes, host.standing?.view.members ?? []),
     }),
+    "resource-output": (query) => collectOutput(host.rpc, deps.config.nodes, host.standing?.view.members ?? [], query),
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
@@ -135,10 +137,11 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
 /** Handlers whose responses are redacted for read-only callers. */
 function readHandlers(deps: NodeApiDeps) {
   const { host, config, redactor } = deps;
-  const visibleCib = async (cib: Element, { role }: Caller): Promise<Element> =>
-    role === "change" ? cib : await redactor.redactCib(cib);
-  const redacted = async <Result extends object>(response: Result, { role }: Caller): Promise<Result> =>
-    role === "change" ? response : withRedactedTexts(response, await redactor.textRedactor(host.cib));
+  const redactorFor = ({ seesOutput }: Caller): Redactor => (seesOutput ? redactor.keepingOutput : redactor);
+  const visibleCib = async (cib: Element, caller: Caller): Promise<Element> =>
+    caller.role === "change" ? cib : await redactorFor(caller).redactCib(cib);
+  const redacted = async <Result extends object>(response: Result, caller: Caller): Promise<Result> =>
+    caller.role === "change" ? response : withRedactedTexts(response, await redactorFor(caller).textRedactor(host.cib));
   const statusReport = async (network: TransportReport, caller: Caller): Promise<StatusReport> => {
     const report = statusOf(deps, network);
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
@@ -166,8 +169,8 @@ function readHandlers(deps: NodeApiDeps) {
       placements: await deps.placements.of(resource, await visibleCib(host.cib, caller)),
       ...given({ standing: host.standing }),
     }),
-    events: async (query, { role }) => {
-      const redact = role === "change" ? undefined : await redactor.historyRedactor(host.cib);
+    events: async (query, caller) => {
+      const redact = caller.role === "change" ? undefined : await redactorFor(caller).historyRedactor(host.cib);
       const found = await collectEvents(host.rpc, query, (id) => nameOf(config, id));
       // An older node searches its unredacted texts, so filter again after redaction.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);

@@ -416,7 +416,7 @@ class Client implements EventListener, SlotHolder {
     authorize(caller, method, params, this.#options.access ?? {});
     const start = (): unknown => {
       if (method === "subscribe") return this.#subscribe(validateParams(method, params), caller);
-      if (method === "look-only") return this.#dropToReadOnly(caller);
+      if (method === "look-only") return this.#dropToReadOnly(validateParams(method, params), caller);
       return this.#handle(method, params, caller);
     };
     return caller.role === "change" ? start() : this.#throttle.run(method, () => (this.#ended ? undefined : start()));
@@ -429,8 +429,8 @@ class Client implements EventListener, SlotHolder {
     });
   }
 
-  #dropToReadOnly(caller: Caller): ApiResult<"look-only"> {
-    this.#caller = { ...caller, role: "readOnly" };
+  #dropToReadOnly({ keepOutput }: ApiParams<"look-only">, caller: Caller): ApiResult<"look-only"> {
+    this.#caller = { ...caller, role: "readOnly", seesOutput: keepOutput === true && caller.role === "change" };
     return { accepted: true };
   }
 

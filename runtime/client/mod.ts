@@ -32,6 +32,7 @@ import { listActions, runAction } from "./resources/action.ts";
 import * as control from "./resources/control.ts";
 import { createDevice, createResource } from "./resources/create.ts";
 import { deleteResources } from "./resources/delete.ts";
+import { followLogs, readLogs } from "./resources/logs.ts";
 import { clearResource, moveResource } from "./resources/move.ts";
 import { describeResources } from "./resources/show.ts";
 import * as update from "./resources/update.ts";
@@ -54,6 +55,8 @@ export type { Connection } from "./connection.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
 export type { CreateOptions } from "./resources/create.ts";
+export type { LogNotice } from "./resources/log-sources.ts";
+export type { LogEntry, LogLine, LogOptions } from "./resources/logs.ts";
 export type { RollingPreview, RollingRestart, RollingResult } from "./resources/rolling-restart.ts";
 export type { UpdateOptions } from "./resources/update.ts";
 export type { NodeLoss, WhatIfReport } from "./what-if/types.ts";
@@ -110,6 +113,8 @@ function resourceOperations(session: Session) {
     resources: {
       describe: describeResources.bind(null, session),
       explain: explainResource.bind(null, session),
+      logs: readLogs.bind(null, session),
+      followLogs: followLogs.bind(null, session),
       create: createResource.bind(null, session),
       update: update.updateResource.bind(null, session),
       delete: deleteResources.bind(null, session),

@@ -96,6 +96,7 @@ export const ERROR_CODES = {
   "invalid-date": ["usage", "A date cannot be parsed."],
   "invalid-duration": ["usage", "A duration cannot be parsed."],
   "not-found": ["failed", "The named object does not exist."],
+  "no-output": ["failed", "Systole has no output of the resource."],
   ambiguous: ["failed", "The name matches several objects."],
   "not-confirmed": ["failed", "The operation was not confirmed."],
   // Edits of the configuration

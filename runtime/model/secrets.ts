@@ -23,6 +23,14 @@ const TRUTH = /^(?:true|false|none)$/i;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
+/** What sdk/quoted-output.ts writes. A quote that was truncated, or is of an earlier release, ends with the line. */
+const QUOTED_OUTPUT = /its last output: (?:`(?:(?!its last output: )[^`\n])*`|.*)/g;
+
+/** Removes the quoted output of services. It may hold personal data, and secrets that nothing marks. */
+export function withoutOutput(text: string): string {
+  return text.replace(QUOTED_OUTPUT, "its last output: `(shown to administrators)`");
+}
+
 /** True for a reference to a secret that is stored on each node. */
 export function isSecretReference(value: string): boolean {
   return value === PACEMAKER_SECRET || REFERENCE.test(value);

@@ -1,4 +1,4 @@
-// Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records and rechecks.
+// Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records, rechecks and diagnoses.
 
 import { randomUUID } from "node:crypto";
 import type { Waiters } from "../os/waiters.ts";
@@ -30,6 +30,11 @@ export class AgentLink {
   /** Brings the next recurring monitor forward. */
   recheck(resource: string, afterMs: number, isEvent = false): void {
     this.#input({ type: "recheck", resource, afterMs, isEvent });
+  }
+
+  /** Tells what to report if that call times out. */
+  diagnose(callId: number, text: string): void {
+    this.#input({ type: "diagnosis", callId, text });
   }
 
   #submit(id: string, input: NodeInput): Promise<RequestOutcome> {

@@ -121,6 +121,7 @@ export class NodeHost {
     serveAll(this.rpc, {
       ...deps,
       readPowers,
+      nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
       recentPlans: () => this.#causes.latest,
       requestAgent: (request) => this.agents.request(request),

@@ -101,11 +101,12 @@ export type InstanceDepsOptions = Pick<
   | "audit"
   | "replaceRecord"
   | "onRecheck"
+  | "onDiagnosis"
 >;
 
 /** Opens the dependencies that all plugin instances of a node share. */
 export function openInstanceDeps(options: InstanceDepsOptions, directory: string) {
-  const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck } = options;
+  const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck, onDiagnosis } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
   const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
@@ -118,7 +119,7 @@ export function openInstanceDeps(options: InstanceDepsOptions, directory: string
     log,
     onEvent,
     onAttribute,
-    ...given({ cluster, replaceRecord, onRecheck }),
+    ...given({ cluster, replaceRecord, onRecheck, onDiagnosis }),
     limits: openLimits(onEvent),
     onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
@@ -302,6 +303,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),
+    output: daemons.output,
     expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),

@@ -17,6 +17,7 @@ import type { CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
+import type { DaemonOutput } from "./capabilities/daemons.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
 import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
@@ -121,6 +122,8 @@ export interface PluginHostOptions {
    * with a sentence, without quorum and when the outcome is unknown.
    */
   readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
+  /** Shortly before a resource agent's call times out: what is known about its service. */
+  readonly onDiagnosis?: (callId: number, text: string) => void;
   /** Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is due earlier. */
   readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
 }
@@ -180,6 +183,7 @@ export interface PluginHost {
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */
   keepReady(used: readonly PluginReference[]): void;
+  readonly output: DaemonOutput;
   /** Deletes the old output of instances that are not configured. Never rejects. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
   inFlight(): readonly CallInFlight[];

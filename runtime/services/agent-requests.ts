@@ -4,7 +4,14 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { parametersByNode } from "../model/cib/node-attributes.ts";
-import { baseId, isResource, primitivesOf, readParameters, readResource } from "../model/cib/resources.ts";
+import {
+  baseId,
+  isResource,
+  primitiveIds,
+  primitivesOf,
+  readParameters,
+  readResource,
+} from "../model/cib/resources.ts";
 import type { ConfiguredRequest } from "./executor/requests.ts";
 import type { AgentRequest } from "./messages.ts";
 
@@ -15,13 +22,23 @@ export function configuredRequest(
   moment: Moment,
   node: string,
 ): ConfiguredRequest {
+  return { ...request, parameters: parametersOn(node, request.resource, cib, moment) };
+}
+
+/** Undefined for a fence device, and for a resource that is not configured. */
+export function parametersOn(
+  node: string,
+  instance: string,
+  cib: Element,
+  moment: Moment,
+): Record<string, string> | undefined {
   const configuration = configurationAt(cib, moment);
   const resource = (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter(isResource)
+    .filter((top) => isResource(top) && primitiveIds(top).includes(baseId(instance)))
     .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .find(({ id }) => id === baseId(request.resource));
-  if (resource === undefined || resource.config.attributes["class"] === "stonith")
-    return { ...request, parameters: undefined };
+    .find(({ id }) => id === baseId(instance));
+  if (resource === undefined || resource.config.attributes["class"] === "stonith") return undefined;
+
   const values = parametersByNode(cib, moment, resource)?.get(node) ?? readParameters(resource, configuration.input);
-  return { ...request, parameters: Object.fromEntries(values) };
+  return Object.fromEntries(values);
 }

@@ -184,6 +184,13 @@ export interface Recheck {
   readonly isEvent?: boolean;
 }
 
+/** What the host knows about the service of a resource agent's call that is about to time out. */
+export interface Diagnosis {
+  readonly type: "diagnosis";
+  readonly callId: number;
+  readonly text: string;
+}
+
 /** An event for the log, `status` and the live view. */
 export interface ClusterEvent {
   readonly epochMs: number;
@@ -238,6 +245,7 @@ export type NodeInput =
   | { readonly type: "agent-request"; readonly request: AgentRequest }
   | RecordReplacement
   | Recheck
+  | Diagnosis
   | PluginOutcome
   /** The response to `watch`: the incarnation is silent or alive. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }

@@ -231,6 +231,7 @@ class ClusterNode implements NodeMachine {
         this.#records.replace(input, this.#nowMs);
         break;
       case "recheck":
+      case "diagnosis":
         this.#router.post({ part: "executor", input });
         break;
       case "plugin-outcome":

@@ -50,10 +50,10 @@ export class Feed {
   }
 
   /** Runs the query in another thread. */
-  async query(name: string, input: unknown): Promise<unknown> {
+  async query(name: string, input: unknown, keepOutput = false): Promise<unknown> {
     // Without a subscription, the cluster may have changed at any time.
     if (this.#active?.broadcast.link === undefined) this.#revision += 1;
-    return await this.#queries.answer({ socket: this.socket(), name, input }, this.#revision);
+    return await this.#queries.answer({ socket: this.socket(), name, input, keepOutput }, this.#revision);
   }
 
   async close(): Promise<void> {

@@ -17,5 +17,8 @@ export function readRoutes(feed: Feed): Hono<ApiEnv> {
       const stream = eventStream((listener) => feed.subscribe(listener));
       return c.body(stream, 200, STREAM_HEADERS);
     })
-    .post("/query/:name", async (c) => Response.json(await feed.query(c.req.param("name"), await c.req.json())));
+    .post("/query/:name", async (c) => {
+      const keepOutput = c.get("viewer").role === "administrator";
+      return Response.json(await feed.query(c.req.param("name"), await c.req.json(), keepOutput));
+    });
 }

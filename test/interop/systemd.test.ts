@@ -102,11 +102,13 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
   );
 });
 
+const CAUSE = /has failed \(exit-code\).*exit code 3/;
+
 /** Units that systemd refuses or cannot keep running, with the expected messages: from the class for c-NAME, from the agent for a-NAME. */
 const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
   ["absent", undefined, /not found/, /This node has no unit a-absent/],
-  ["broken", "[Service]\nExecStart=/bin/false", /has failed \(exit-code\)/, /has failed \(exit-code\)/],
+  ["broken", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'exit 3'", CAUSE, CAUSE],
   ["unmet", "[Unit]\nConditionPathExists=/none\n[Service]\nExecStart=/bin/sleep 9", /not running/, /a condition/],
 ] as const;
 

@@ -75,5 +75,8 @@ test("a share that hangs stops neither the node nor resources elsewhere", { skip
 
   await give(before + dummy("local") + service("elsewhere", on("other"), "60s"));
   for (const id of ["local", "elsewhere"]) await cluster.runs(node, id);
+  const logs = (id: string) => cluster.systole(node, "resource", "logs", id, "--json");
+  assert.match((await logs("early")).out, /"file-unreadable"/);
+  await eventually(async () => (await logs("elsewhere")).out.includes(at("other")), "a log on another share is read");
   assert.equal((await cluster.client(node).call("status", {})).node.pid, pid);
 });

@@ -1,7 +1,7 @@
 // Redacts the CIB and texts for read-only users and for reports. The CIB and its history keep the real values.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { type CibRedactor, createCibRedactor, isDistinctive } from "../../model/secrets.ts";
+import { type CibRedactor, createCibRedactor, isDistinctive, withoutOutput } from "../../model/secrets.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { KnownSecrets } from "./known-secrets.ts";
@@ -13,17 +13,26 @@ interface Redaction {
   readonly redactText: (text: string) => string;
 }
 
-/** Besides the known secrets, it hides every parameter of an agent that cannot be queried. */
+/** Besides the known secrets, it hides the quoted output of services, and every parameter of an agent that cannot be queried. */
 export class Redactor {
   readonly #source: SecretSource;
   readonly #known: KnownSecrets;
   /** Cached by configuration: clients poll, and only the status differs. */
   readonly #redactions = new WeakMap<Element, Promise<Redaction>>();
+  #keepingOutput: Redactor | undefined;
+  readonly #keepsOutput: boolean;
 
-  constructor(source: SecretSource, known: KnownSecrets) {
+  constructor(source: SecretSource, known: KnownSecrets, { keepsOutput = false } = {}) {
+    this.#keepsOutput = keepsOutput;
     this.#source = source;
     this.#known = known;
     known.useSecretNames((configuration) => source.secretNames(configuration));
+  }
+
+  /** For administrators: the same, but it leaves the output of services. */
+  get keepingOutput(): Redactor {
+    this.#keepingOutput ??= new Redactor(this.#source, this.#known, { keepsOutput: true });
+    return this.#keepingOutput;
   }
 
   async redactCib(cib: Element): Promise<Element> {
@@ -46,7 +55,8 @@ export class Redactor {
     const known = this.#redactions.get(configuration);
     if (known !== undefined) return known;
     const redaction = this.#source.secretNames(configuration).then((names): Redaction => {
-      const redactText = (text: string): string => this.#known.redact(redact(text, secrets));
+      const redactText = (text: string): string =>
+        this.#known.redact(redact(this.#keepsOutput ? text : withoutOutput(text), secrets));
       const cibRedactor = createCibRedactor(configuration, names, redactText);
       const secrets = cibRedactor.secrets.filter(isDistinctive);
       return { cibRedactor, redactText };

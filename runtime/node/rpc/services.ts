@@ -17,12 +17,14 @@ import { serveBundles } from "./bundles.ts";
 import { serveEvents } from "./events.ts";
 import { serveHealthCheck } from "./health-check.ts";
 import { serveLinks } from "./links.ts";
+import { serveOutput } from "./output.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 import { serveTrials } from "./plugin-trial.ts";
 import { servePowers } from "./power-status.ts";
 
 /** None of these functions rejects. */
 export interface RpcServiceDeps {
+  readonly nodeName: string;
   readonly plugins: PluginHost;
   readonly network: Pick<NetworkLink, "report">;
   readonly history: Pick<EventHistory, "find">;
@@ -47,6 +49,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   serveEvents(rpc, (query) => deps.history.find(query, deps.redact));
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
   serveLinks(rpc, () => deps.network.report());
+  serveOutput(rpc, deps);
   servePowers(rpc, thisMachine(), deps.readPowers);
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
   // A report is expensive, so concurrent requests share one.

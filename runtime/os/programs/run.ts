@@ -130,7 +130,12 @@ export interface RunContext {
   readonly isAgent?: boolean;
   /** The resource whose agent runs it, if any. Such starts are queued. */
   readonly forResource?: string | undefined;
+  /** Receives stderr as it arrives. */
+  readonly onErrorOutput?: (chunk: Buffer) => void;
 }
+
+/** `signal` is given only for a script agent. */
+export type CommandResult = RunResult & { readonly signal?: string };
 
 /** Resolves when the command exits; see `Run` in sdk/context.ts for how it rejects. */
 export async function runCommand(
@@ -138,7 +143,7 @@ export async function runCommand(
   args: readonly string[],
   options: RunOptions,
   context: RunContext,
-): Promise<RunResult> {
+): Promise<CommandResult> {
   const { signal, childEnvironment, user, isAgent = false } = context;
   const { directory = "/", input } = options;
   signal.throwIfAborted();
@@ -159,11 +164,13 @@ export async function runCommand(
       fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was terminated.`));
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
+    if (context.onErrorOutput !== undefined) child.stderr?.on("data", context.onErrorOutput);
     void child.finished.then((status) => {
       signal.removeEventListener("abort", onAbort);
       if (status === undefined) return reject(lostError(program));
       const result = { code: status.code, stdout: stdout(), stderr: stderr() };
-      if (result.code === 0 || options.allowFailure === true) resolve(result);
+      const ending = isAgent && status.signal !== undefined ? { signal: status.signal } : {};
+      if (result.code === 0 || options.allowFailure === true) resolve({ ...result, ...ending });
       else reject(new AgentError("generic", failure(program, result, status.signal)));
     });
     if (signal.aborted) return onAbort();

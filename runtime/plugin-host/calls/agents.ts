@@ -14,6 +14,7 @@ import { agentName, type StartRecords } from "../../services/start-records/recor
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { CallPlan } from "./calls.ts";
+import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { repeatedAfterSpawnerLoss } from "./spawner-loss.ts";
@@ -25,6 +26,8 @@ export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
   /** Rejects with AgentError if the agent cannot run here. */
   run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome>;
+  /** What the resource's script has printed last, while it runs. */
+  describe(resource: string): string | undefined;
   watchesOf(resource: AgentCall["resource"]): readonly Watch[];
 }
 
@@ -59,14 +62,21 @@ export class AgentCalls {
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {
     const dispatch = this.#dispatcher.dispatch(call);
+    const diagnosis = new TimeoutDiagnosis();
     return {
       subject: call.resource.id,
       plugin: agentName(call.resource),
-      perform: (lifetime) => this.#perform(call, dispatch, lifetime),
+      perform: (lifetime) => {
+        const { id } = call.resource;
+        const describe: DescribeService = async () =>
+          this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
+        diagnosis.watch(call, lifetime, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
+        return this.#perform(call, dispatch, lifetime);
+      },
       failed: failureOutcome,
       timedOut: (reason) => {
         this.#report(call, undefined);
-        return dispatch.interrupted({ outcome: "timeout", reason });
+        return dispatch.interrupted({ outcome: "timeout", reason: diagnosis.explain(reason) });
       },
       aborted: (reason) => dispatch.interrupted({ outcome: "unknown", reason }),
     };
@@ -102,7 +112,10 @@ export class AgentCalls {
       this.#secrets.forget(id);
       this.#warnings.delete(id);
     }
-    return step.value.outcome;
+
+    const { daemons } = this.#deps;
+    const { outcome } = step.value;
+    return daemons.has(id) ? await withCause(call, outcome, () => daemons.describe(id), endsMs) : outcome;
   }
 
   async #attempt(invocation: Invocation, lifetime: Lifetime, endsMs: number): Promise<Attempt> {

@@ -24,7 +24,7 @@ import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
 /** Dependencies that all instances of a node share. */
-export interface InstanceDeps extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
+export interface InstanceDeps extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck" | "onDiagnosis"> {
   readonly nodeName: string;
   readonly states: StateStore;
   readonly daemons: Daemons;

@@ -1,7 +1,9 @@
 // Puts the latest report of each resource into its node attribute. Every change is replicated to all nodes, and a monitor may run ten times a
 // second: so changes are coalesced here, and do not count against the agent's own limit on attributes.
 
+import { given } from "../../kernel/objects.ts";
 import { type Report, reportAttribute, reportText } from "../../model/records/resource-report.ts";
+import { withoutOutput } from "../../model/secrets.ts";
 
 /** The minimum time between two writes of one attribute. */
 const MIN_GAP_MS = 1_000;
@@ -38,7 +40,12 @@ export class ReportPublisher {
     const attribute = this.#states.get(name) ?? { reports: new Map() };
     this.#states.set(name, attribute);
     if (report === undefined) attribute.reports.delete(instance);
-    else attribute.reports.set(instance, report);
+    // Every reader sees attributes, so they never quote a service's output.
+    else
+      attribute.reports.set(instance, {
+        ...report,
+        ...given({ degraded: report.degraded && withoutOutput(report.degraded) }),
+      });
     this.#flush(name, attribute);
   }
 

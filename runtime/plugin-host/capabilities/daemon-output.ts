@@ -1,12 +1,11 @@
 // Opens and bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too long is truncated to its tail, which is
-// safe because the daemon only appends.
+// safe because the daemon only appends. Its first line then tells how much was dropped, so a position in the output stays valid.
 //
 // A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's descriptors.
 
 import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/mod.ts";
-import { oneLine } from "../../model/one-line.ts";
-import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";
 import {
@@ -24,21 +23,20 @@ import { isStartingIndirectly } from "../../os/programs/indirect-start.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Limit of a file that the host manages. */
-const MAX_MANAGED_BYTES = MEBIBYTE;
+export const MAX_MANAGED_BYTES = MEBIBYTE;
 /** A file that the operator chose is truncated only above this size, and when less than `FREE_SHARE` of the disk is free. */
 const MAX_CUSTOM_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
-const KEPT_BYTES = 64 * 1024;
+const KEPT_BYTES = 256 * 1024;
+const CUT_NOTE = /^\[Systole cut this file: (\d{1,15}) earlier bytes were dropped\.\]\n/;
+const MAX_NOTE_BYTES = 100;
+/** Readers wait as long as the file system hangs. */
+const MAX_WAITING = 64;
 /** Poll intervals for a growing file, and for one that cannot be watched. */
 const GROWING_POLL_MS = 50;
 const IDLE_POLL_MS = 1_000;
 /** A shell opens the file within milliseconds. */
 const HANDOVER_POLL_MS = 20;
-const QUOTED_CHARACTERS = 400;
-/** More is read and redacted first: a secret that the cut divides would not be recognized. */
-const REDACTED_BYTES = 16_384;
-/** The report of an exit does not wait longer for the last output. */
-const QUOTE_TIMEOUT_MS = 1_000;
 
 /** Never blocks on a FIFO. */
 const APPENDING = constants.O_APPEND | constants.O_NONBLOCK;
@@ -47,16 +45,42 @@ export interface Output {
   readonly file: OpenFile;
   /** Device and inode. */
   readonly identity: string;
+  /** The position at which the daemon's output will begin. */
+  readonly start: number;
 }
 
 /** The service's disk is the service's problem. */
-function ignoreSystemError(error: unknown): undefined {
+export function ignoreSystemError(error: unknown): undefined {
   if (systemCode(error) === "") throw error;
   return undefined;
 }
 
-/** Opens in append mode, so that the file can be truncated while the daemon writes. */
-export async function openOutput(path: string, fresh: boolean): Promise<Output> {
+/** Positions count the bytes that were ever written. `first` is the earliest that the file still has, and `shift` turns an offset into a position. */
+async function positionsIn({ path }: OpenFile): Promise<{ readonly first: number; readonly shift: number }> {
+  const head = await fileCall("readRange", path, 0, MAX_NOTE_BYTES);
+  const [note = "", dropped = 0] = CUT_NOTE.exec(head.toString("latin1")) ?? [];
+  return { first: Number(dropped), shift: Number(dropped) - note.length };
+}
+
+/** Appends the line to a file that is not empty, and resolves to the position after it. Neither may prevent a start. */
+async function separate(file: OpenFile, size: number, separator: string | undefined): Promise<number> {
+  const appendSeparator = async (): Promise<number> => {
+    if (separator === undefined) return 0;
+    const last = await fileCall("readRange", file.path, size - 1, 1);
+    const line = Buffer.from(`${last.toString() === "\n" ? "" : "\n"}${separator}\n`);
+    await fileCall("write", file.path, line, APPENDING);
+    return line.length;
+  };
+
+  const [positions, added = 0] = await Promise.all([
+    positionsIn(file).catch(ignoreSystemError),
+    appendSeparator().catch(ignoreSystemError),
+  ]);
+  return size + added + (positions?.shift ?? 0);
+}
+
+/** Opens in append mode, so that the file can be truncated while the daemon writes. `separator`: a line to put after earlier output. */
+export async function openOutput(path: string, separator?: string): Promise<Output> {
   let file: OpenFile | undefined;
   try {
     file = await openFile(path, APPENDING | constants.O_NOFOLLOW | constants.O_WRONLY | constants.O_CREAT);
@@ -64,8 +88,7 @@ export async function openOutput(path: string, fresh: boolean): Promise<Output> 
     if (type !== "file" && type !== "character-device") throw new Error("it is neither a file nor a device");
     if (type === "file" && nlink > 1) throw new Error("it has another name elsewhere, a hard link");
 
-    if (fresh && size > 0) await fileCall("write", file.path, new Uint8Array(), constants.O_TRUNC);
-    return { file, identity };
+    return { file, identity, start: size === 0 ? 0 : await separate(file, size, separator) };
   } catch (error) {
     await file?.close().catch(ignoreSystemError);
     throw new AgentError(
@@ -82,17 +105,6 @@ export async function closeOutput({ file }: Output, daemon?: Child): Promise<voi
     await poll(hasFile, { intervalMs: HANDOVER_POLL_MS });
   }
   await file.close().catch(ignoreSystemError);
-}
-
-/** The tail of a daemon's output, for a message. */
-export async function lastOutput(path: string, redact: (text: string) => string): Promise<string> {
-  try {
-    const reading = fileCall("readTail", path, REDACTED_BYTES, constants.O_NOFOLLOW);
-    const tail = await withDeadline(QUOTE_TIMEOUT_MS, (signal) => unlessAborted(reading, signal));
-    return oneLine(redact(tail.toString("utf8")).slice(-QUOTED_CHARACTERS), QUOTED_CHARACTERS);
-  } catch {
-    return "";
-  }
 }
 
 export interface LogFile {
@@ -118,6 +130,57 @@ async function locate(logFile: LogFile): Promise<{ readonly path: string; readon
   return undefined;
 }
 
+/** An open log file. Positions count the bytes that were ever written to it. */
+export interface OpenLog {
+  readonly file: OpenFile;
+  readonly facts: FileFacts;
+  readonly first: number;
+  readonly end: number;
+  read(position: number, bytes: number): Promise<Buffer>;
+}
+
+/** By path. A reader must not see a file that is half cut. */
+const turns = new Map<string, { readonly turn: ReturnType<typeof concurrencyLimit>; waiting: number }>();
+
+async function inTurn<Result>(path: string, work: () => Promise<Result>): Promise<Result> {
+  const queue = turns.get(path) ?? { turn: concurrencyLimit(1), waiting: 0 };
+  if (queue.waiting >= MAX_WAITING)
+    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
+
+  turns.set(path, queue);
+  queue.waiting += 1;
+  try {
+    return await queue.turn(work);
+  } finally {
+    queue.waiting -= 1;
+    if (queue.waiting === 0) turns.delete(path);
+  }
+}
+
+/** Opens the log file and no other, whatever its name refers to by now. Undefined if it is gone. Never settles while its file system hangs. */
+export function withLogFile<Result>(
+  logFile: LogFile,
+  use: (log: OpenLog) => Promise<Result>,
+): Promise<Result | undefined> {
+  return inTurn(logFile.path, async () => {
+    const path = (await locate(logFile))?.path;
+    if (path === undefined) return undefined;
+
+    const file = await openFile(path, constants.O_NONBLOCK | (path === logFile.path ? constants.O_NOFOLLOW : 0));
+    try {
+      // The name may refer to another file by now.
+      const facts = ownFacts(file.path) ?? (await fileCall("stat", file.path));
+      if (!isLogFile(facts, logFile)) return undefined;
+
+      const { first, shift } = await positionsIn(file);
+      const read = (position: number, bytes: number) => fileCall("readRange", file.path, position - shift, bytes);
+      return await use({ file, facts, first, end: facts.size + shift, read });
+    } finally {
+      await file.close();
+    }
+  });
+}
+
 const freeShareOf = (path: string): Promise<number> => fileCall("freeShare", path);
 
 /** Truncates the file to its tail if it is too long. Resolves to the size, or to undefined if the file is gone. */
@@ -128,20 +191,21 @@ export async function truncateOutput(logFile: LogFile, freeShare = freeShareOf):
   if (size <= (logFile.named ? MAX_CUSTOM_BYTES : MAX_MANAGED_BYTES)) return size;
   if (logFile.named && (await freeShare(path)) >= FREE_SHARE) return size;
 
-  const file = await openFile(path, constants.O_RDWR | APPENDING | (path === logFile.path ? constants.O_NOFOLLOW : 0));
-  try {
-    // The name may refer to another file by now.
-    if (!isLogFile(await fileCall("stat", file.path), logFile)) return size;
+  return (await withLogFile(logFile, cut)) ?? size;
+}
 
-    const end = await fileCall("readTail", file.path, KEPT_BYTES, 0);
-    const note = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
-    const kept = Buffer.concat([Buffer.from(note), end.subarray(end.indexOf("\n") + 1)]);
-    // Not appended: the daemon may write first, and the note belongs at the top.
-    await fileCall("write", file.path, kept, constants.O_TRUNC);
-    return kept.length;
-  } finally {
-    await file.close();
-  }
+async function cut({ file, first, end, read }: OpenLog): Promise<number> {
+  const from = Math.max(first, end - KEPT_BYTES);
+  // Including what the daemon has written meanwhile.
+  const tail = await read(from, 2 * KEPT_BYTES);
+  const lineEnd = tail.indexOf("\n") + 1;
+  const skipped = lineEnd < tail.length ? lineEnd : 0;
+
+  const note = `[Systole cut this file: ${from + skipped} earlier bytes were dropped.]\n`;
+  const kept = Buffer.concat([Buffer.from(note), tail.subarray(skipped)]);
+  // Not appended: the daemon may write first, and the note belongs at the top.
+  await fileCall("write", file.path, kept, constants.O_TRUNC);
+  return kept.length;
 }
 
 /** Polls one file while it grows, and watches it otherwise. Its checks do not overlap, so a file system that hangs holds at most one. */

@@ -19,8 +19,10 @@ import {
   type ExitStatus,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
+import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
+import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
@@ -37,9 +39,10 @@ import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import type { Lifetime } from "../lifetime.ts";
-import { closeOutput, lastOutput, OutputGuard } from "./daemon-output.ts";
+import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { beginGracePeriod, type StopCall } from "./grace-period.ts";
-import { expireOutput, managedOutput, prepareOutput } from "./output-directory.ts";
+import { expireOutput, lastLogFile, managedOutput, numberedInstances, prepareOutput } from "./output-directory.ts";
+import { lastOutput, type OutputPage, type PageRequest, readPage } from "./output-reader.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
@@ -54,6 +57,8 @@ const recordMembers = {
   logFile: Type.String(),
   /** Device and inode of the log file. */
   output: Type.Optional(Type.String()),
+  /** Where the output of this run begins in it. Earlier releases emptied their own file instead. */
+  outputStart: Type.Optional(Type.Integer()),
 };
 
 const recordSchema = Type.Object({
@@ -82,11 +87,22 @@ export interface HostDaemon extends Daemon {
   stop(options?: DaemonStop, call?: StopCall): Promise<void>;
 }
 
+/** The output of the current and earlier daemons of instances. */
+export interface DaemonOutput {
+  /** Undefined if the instance has written nothing on this node. */
+  read(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
+  /** Those of a clone that have had a daemon here: `db:0`. */
+  numberedInstances(resource: string): Promise<string[]>;
+}
+
 export interface Daemons {
   /** `lifetime`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
   of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): HostDaemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
+  /** For the report of a failure: how the daemon has ended, or what a running one has printed last. Undefined if there is nothing to tell. */
+  describe(instance: string): Promise<string | undefined>;
+  readonly output: DaemonOutput;
   stopAll(signal: AbortSignal): Promise<void>;
   /** Deletes the old output of instances that are not configured and have no daemon. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
@@ -106,6 +122,11 @@ type Exits = Map<string, Pick<Child, "pid" | "exited">>;
 
 /** The exit event arrives after /proc shows the exit, all the later from a busy spawner. */
 const EXIT_EVENT_DELAY_MS = 500;
+/** The report of an exit does not wait longer for the last output. */
+const QUOTE_TIMEOUT_MS = 1_000;
+
+/** The last output of daemons that have ended, not yet redacted. Cached, because the monitor and the stop that recovers a service both ask. */
+const lastWords = new WeakMap<DaemonRecord, Promise<string>>();
 
 /** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */
 const launches = new WeakMap<InstanceState, Promise<unknown>>();
@@ -166,13 +187,48 @@ function exitStatusOf({ exited }: Pick<Child, "exited">): Promise<ExitStatus | u
   });
 }
 
-async function formatExit(record: DaemonRecord, exits: Exits, instance: string, redact: Redact): Promise<string> {
+function logFileOf(known: DaemonRecord | Intention, instance: string, { outputFolder }: DaemonDeps): LogFile {
+  const { logFile: path, output: file } = known;
+  const pid = "identity" in known ? known.identity.pid : 0;
+  return { path, file, pid, named: path !== managedOutput(outputFolder, instance) };
+}
+
+function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps): Promise<string> {
+  return lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
+}
+
+async function formatExit(
+  record: DaemonRecord,
+  instance: string,
+  deps: DaemonDeps,
+  exits: Exits,
+  redact: Redact,
+): Promise<string> {
+  const reading = lastWords.get(record) ?? lastOutputOf(record, instance, deps);
+  lastWords.set(record, reading);
   const child = exits.get(instance);
   const status = child?.pid === record.identity.pid ? await exitStatusOf(child) : undefined;
+
   const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
   const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;
-  const output = await lastOutput(record.logFile, redact);
-  return `${record.program} (pid ${record.identity.pid}) ended ${how}${output === "" ? "" : `; its last output: ${output}`}`;
+  return plainText(`${record.program} (pid ${record.identity.pid}) ended ${how}${quotedOutput(redact(await reading))}`);
+}
+
+async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<string | undefined> {
+  const record = readRecord(deps.states.of(instance));
+  if (record === undefined || !("identity" in record) || record.identity.bootId !== bootId()) return undefined;
+  if (!lives(record.identity)) return await formatExit(record, instance, deps, exits, redact);
+
+  const quote = quotedOutput(redact(await lastOutputOf(record, instance, deps)));
+  return quote === "" ? undefined : plainText(`${record.program} (pid ${record.identity.pid}) is running${quote}`);
+}
+
+async function readOutput(instance: string, request: PageRequest, deps: DaemonDeps): Promise<OutputPage | undefined> {
+  const known = readRecord(deps.states.of(instance));
+  const isRunning = known !== undefined && "identity" in known && lives(known.identity);
+  const logFile = isRunning ? logFileOf(known, instance, deps) : await lastLogFile(deps.outputFolder, instance);
+
+  return await readPage(instance, logFile, { ...request, holdsPartialLine: request.holdsPartialLine && isRunning });
 }
 
 async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<DaemonState> {
@@ -185,7 +241,7 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
   const left = await findLeftBehind(record.identity, signsOf(record));
-  return { leftBehind: left.map(({ pid }) => pid), ended: await formatExit(record, exits, instance, redact) };
+  return { leftBehind: left.map(({ pid }) => pid), ended: await formatExit(record, instance, deps, exits, redact) };
 }
 
 const oneAtATime = concurrencyLimit(1);
@@ -214,7 +270,7 @@ async function launch(
   const state = deps.states.of(instance);
   freeMark(readRecord(state)?.mark);
   const mark = newMark();
-  const members = { token, ...given({ mark }), program, logFile, output: output.identity };
+  const members = { token, ...given({ mark }), program, logFile, output: output.identity, outputStart: output.start };
   let child: Child | undefined;
   try {
     state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
@@ -312,14 +368,13 @@ function signalLeader(signal: string, { identity, ended }: DaemonState): void {
 export function openDaemons(deps: DaemonDeps): Daemons {
   const { states, outputFolder } = deps;
   const exits: Exits = new Map();
+  /** By instance with a daemon: that of its latest call, which knows its secrets. */
+  const redactors = new Map<string, Redact>();
   const outputs = new OutputGuard();
   const has = (instance: string): boolean => readRecord(states.of(instance)) !== undefined;
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
-    if (known === undefined) return;
-    const { logFile: path, output: file } = known;
-    const pid = "identity" in known ? known.identity.pid : 0;
-    outputs.guard(instance, { path, file, pid, named: path !== managedOutput(outputFolder, instance) });
+    if (known !== undefined) outputs.guard(instance, logFileOf(known, instance, deps));
   };
   // A transport has daemons, too, but its thread has no time for files.
   if (isMainThread) for (const instance of states.instances()) guardOutput(instance);
@@ -347,6 +402,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     const launched = launch(program, args, options, deps, call)
       .then(({ child, identity }) => {
         exits.set(instance, child);
+        redactors.set(instance, redact);
         guardOutput(instance);
         return identity;
       })
@@ -362,18 +418,31 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     states.of(instance).remove(RECORD_KEY);
     freeMark(record.mark);
     exits.delete(instance);
+    redactors.delete(instance);
     outputs.release(instance);
   };
 
   return {
-    of: (instance, lifetime, redact = (text) => text, forResource = undefined) => ({
-      start: (program, args = [], options = {}) =>
-        start(program, args, options, { instance, lifetime, redact, forResource }),
-      adopt: () => adopt(instance, deps, exits, redact),
-      signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
-      stop: (options = {}, call = undefined) => stop(instance, options, lifetime.signal, call),
-    }),
+    of(instance, lifetime, ofCall, forResource) {
+      if (ofCall !== undefined && has(instance)) redactors.set(instance, ofCall);
+      const redact = ofCall ?? ((text) => text);
+      return {
+        start: (program, args = [], options = {}) =>
+          start(program, args, options, { instance, lifetime, redact, forResource }),
+        adopt: () => adopt(instance, deps, exits, redact),
+        signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
+        stop: (options = {}, call = undefined) => stop(instance, options, lifetime.signal, call),
+      };
+    },
     has,
+    async describe(instance) {
+      const redact = redactors.get(instance);
+      return redact && (await describe(instance, deps, exits, redact));
+    },
+    output: {
+      read: (instance, request) => readOutput(instance, request, deps),
+      numberedInstances: (resource) => numberedInstances(outputFolder, resource),
+    },
     expireOutput: (isConfigured) => expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance)),
     async stopAll(signal) {
       await Promise.all(states.instances().map((instance) => stop(instance, {}, signal)));

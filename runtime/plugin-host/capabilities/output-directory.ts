@@ -1,11 +1,23 @@
-// The directory in which the host keeps the output of daemons: names its files, and deletes those that have expired.
+// The directory in which the host keeps the output of daemons: names its files, remembers those that operators have chosen, and deletes those that have expired.
 
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
+import * as Type from "typebox";
+import { Check } from "typebox/schema";
+import { baseId } from "../../model/cib/resources.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { epochMs } from "../../os/clock.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { fileCall, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
-import { closeOutput, type Output, openOutput } from "./daemon-output.ts";
+import {
+  closeOutput,
+  ignoreSystemError,
+  type LogFile,
+  MAX_MANAGED_BYTES,
+  type Output,
+  openOutput,
+  truncateOutput,
+} from "./daemon-output.ts";
 import { instanceFileName } from "./instance-file.ts";
 
 /** Long enough to find out why a resource failed before it was deleted. */
@@ -13,12 +25,59 @@ const EXPIRY_MS = 7 * 24 * 60 * 60_000;
 const SUFFIX = ".log";
 /** Beside a file in this directory that an operator has named, and that is therefore never deleted. */
 const KEEP_SUFFIX = ".keep";
+/** Tells where the output is if the last start had a `logFile`. It outlasts the record of the daemon, which a stop removes. */
+const POINTER_SUFFIX = ".named";
+const MAX_POINTER_BYTES = 32_768;
+
+const pointerSchema = Type.Object({ path: Type.String(), file: Type.String() });
 
 export function managedOutput(directory: string, instance: string): string {
   return join(directory, `${instanceFileName(instance)}${SUFFIX}`);
 }
 
-/** Opens the file that the operator has `named`, or else empties the host's. Rejects when the signal aborts, even if the file system hangs. */
+function pointerOf(directory: string, instance: string): string {
+  return join(directory, `${instanceFileName(instance)}${POINTER_SUFFIX}`);
+}
+
+/** The log file of the last start. The host's own need not exist. */
+export async function lastLogFile(directory: string, instance: string): Promise<LogFile> {
+  const path = pointerOf(directory, instance);
+  const content = ownFacts(path) && (await fileCall("readHead", path, MAX_POINTER_BYTES).catch(ignoreSystemError));
+  const pointer = content && tryParseJson(content.bytes.toString());
+
+  if (Check(pointerSchema, pointer)) return { path: pointer.path, file: pointer.file, pid: 0, named: true };
+  return { path: managedOutput(directory, instance), pid: 0, named: false };
+}
+
+/** The numbered instances of a clone that have had a daemon here: `db:0`. */
+export async function numberedInstances(directory: string, resource: string): Promise<string[]> {
+  const entries = await fileCall("list", directory, Number.POSITIVE_INFINITY).catch(() => []);
+  const instances = new Set(entries.flatMap(({ name }) => instanceOf(name) ?? []));
+  return [...instances].filter((one) => one !== resource && baseId(one) === resource).sort();
+}
+
+async function openManaged(directory: string, instance: string): Promise<Output> {
+  const [path, pointer] = [managedOutput(directory, instance), pointerOf(directory, instance)];
+  if (ownFacts(pointer) !== undefined) await fileCall("unlink", pointer).catch(ignoreSystemError);
+  // Nobody guards the file of an exported agent, nor any while the node is down.
+  if ((ownFacts(path)?.size ?? 0) > MAX_MANAGED_BYTES)
+    await truncateOutput({ path, pid: 0, named: false }).catch(ignoreSystemError);
+
+  return await openOutput(path, `[Systole started it again at ${new Date(epochMs()).toISOString()}.]`);
+}
+
+async function openNamed(directory: string, instance: string, path: string): Promise<Output> {
+  if (dirname(path) === (await fileCall("realpath", directory)))
+    await fileCall("write", `${path}${KEEP_SUFFIX}`, new Uint8Array(), constants.O_CREAT | constants.O_NOFOLLOW);
+  const output = await openOutput(path);
+
+  const pointer = Buffer.from(JSON.stringify({ path, file: output.identity }));
+  const flags = constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
+  await fileCall("write", pointerOf(directory, instance), pointer, flags).catch(ignoreSystemError);
+  return output;
+}
+
+/** Opens the file that the operator has `named`, or else the host's. Rejects when the signal aborts, even if the file system hangs. */
 export async function prepareOutput(
   directory: string,
   instance: string,
@@ -28,9 +87,7 @@ export async function prepareOutput(
   const logFile = named ?? managedOutput(directory, instance);
   const open = async (): Promise<Output> => {
     if (ownFacts(directory) === undefined) await fileCall("mkdir", directory, 0o700, true);
-    if (named !== undefined && dirname(named) === (await fileCall("realpath", directory)))
-      await fileCall("write", `${named}${KEEP_SUFFIX}`, new Uint8Array(), constants.O_CREAT | constants.O_NOFOLLOW);
-    return await openOutput(logFile, named === undefined);
+    return await (named === undefined ? openManaged(directory, instance) : openNamed(directory, instance, named));
   };
 
   const opening = open();
@@ -43,8 +100,9 @@ export async function prepareOutput(
 }
 
 function instanceOf(name: string): string | undefined {
+  const suffix = [SUFFIX, POINTER_SUFFIX].find((one) => name.endsWith(one));
   try {
-    return name.endsWith(SUFFIX) ? decodeURIComponent(name.slice(0, -SUFFIX.length)) : undefined;
+    return suffix && decodeURIComponent(name.slice(0, -suffix.length));
   } catch {
     return undefined;
   }

@@ -1,12 +1,14 @@
 // Runs resource agents through an `AgentClass`: one program per invocation, whose exit code is the result.
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
-import { oneLine } from "../../model/one-line.ts";
+import { oneLine, plainText } from "../../model/one-line.ts";
 import { isDistinctive, secretsInParameter } from "../../model/secrets.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { type CommandResult, type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { AgentCall, AgentOutcome, ParameterNotes } from "../../services/calls.ts";
 import type { Invocation } from "../../services/start-records/invocation.ts";
 import { agentName } from "../../services/start-records/records.ts";
@@ -40,6 +42,8 @@ export interface AgentClass {
   /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
   interpret(result: RunResult, call: AgentCall): ScriptResult;
+  /** For a result that is not a success: a better reason, if the system has one. `run` has a short deadline. */
+  explain?(result: RunResult, call: AgentCall, run: RunProgram): Promise<string | undefined>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
 }
@@ -48,12 +52,22 @@ export interface AgentClass {
 const LOGGED_LINES = 50;
 const LOGGED_CHARACTERS = 500;
 
+const MAX_REASON_CHARACTERS = 300;
+/** Room for the output that an explanation quotes. */
+const MAX_EXPLANATION_CHARACTERS = 900;
+/** Recovery does not wait longer for an explanation. */
+const EXPLAIN_TIMEOUT_MS = 1_000;
+/** Far more than is quoted, because it is redacted first. */
+const KEPT_ERROR_BYTES = 16_384;
+
 /** Monitor results of a healthy or cleanly stopped service. */
 const IS_STATE = new Set([OK, NOT_RUNNING, 8, 190, 191]);
 
 export class ScriptAgents implements ScriptRunner {
   readonly #classes: ReadonlyMap<string, AgentClass>;
   readonly #deps: Pick<InstanceDeps, "childEnvironment" | "log">;
+  /** By resource: describes the script that is running. */
+  readonly #running = new Map<string, () => string | undefined>();
 
   constructor(classes: Readonly<Record<string, AgentClass>>, deps: Pick<InstanceDeps, "childEnvironment" | "log">) {
     this.#classes = new Map(Object.entries(classes));
@@ -66,6 +80,10 @@ export class ScriptAgents implements ScriptRunner {
 
   watchesOf(resource: AgentCall["resource"]): readonly Watch[] {
     return this.#classes.get(resource.class)?.watchesOf?.(resource.type) ?? [];
+  }
+
+  describe(resource: string): string | undefined {
+    return this.#running.get(resource)?.();
   }
 
   async run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome> {
@@ -89,19 +107,51 @@ export class ScriptAgents implements ScriptRunner {
 
     lifetime.throwIfOver();
     invocation.begin({});
-    const { path, args, environment = {}, notes } = command;
-    const result = command.result ?? (await runCommand(path, args, { env: environment, allowFailure: true }, deps));
-
+    const { path, notes } = command;
     const hidden = [...secrets, ...secretValues(parameters, notes)];
+    const result: CommandResult = command.result ?? (await this.#runScript(resource.id, command, deps, hidden));
+
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);
-      const reason = `${path} was ended by a signal at "${verb}".`;
+      const quote = quotedOutput(redact(result.stderr.slice(-KEPT_ERROR_BYTES), hidden));
+      const reason = plainText(`${path} was ended by ${result.signal ?? "a signal"} at "${verb}"${quote}.`);
       return { outcome: "unknown", reason, ...given({ notes }) };
     }
 
     const { code, reason } = kind.interpret(result, call);
     this.#log(call, result, code, hidden);
-    return { outcome: "exit", code, reason: oneLine(redact(reason, hidden), 300), ...given({ notes }) };
+
+    const explanation = code === OK ? undefined : await explanationOf(kind, result, call, deps);
+    const limit = explanation === undefined ? MAX_REASON_CHARACTERS : MAX_EXPLANATION_CHARACTERS;
+    return {
+      outcome: "exit",
+      code,
+      reason: oneLine(redact(explanation ?? reason, hidden), limit),
+      ...given({ notes }),
+    };
+  }
+
+  async #runScript(
+    resource: string,
+    { path, args, environment: env = {} }: ScriptCommand,
+    context: RunContext,
+    secrets: readonly string[],
+  ): Promise<CommandResult> {
+    let errors = Buffer.alloc(0);
+    const onErrorOutput = (chunk: Buffer): void => {
+      errors = Buffer.concat([errors, chunk]).subarray(-KEPT_ERROR_BYTES);
+    };
+    const describe = (): string | undefined => {
+      const quote = quotedOutput(redact(errors.toString(), secrets));
+      return quote === "" ? undefined : `${path} was still running${quote}`;
+    };
+
+    this.#running.set(resource, describe);
+    try {
+      return await runCommand(path, args, { env, allowFailure: true }, { ...context, onErrorOutput });
+    } finally {
+      if (this.#running.get(resource) === describe) this.#running.delete(resource);
+    }
   }
 
   #log({ resource, verb, intervalMs }: AgentCall, result: RunResult, code: number, secrets: readonly string[]): void {
@@ -114,6 +164,24 @@ export class ScriptAgents implements ScriptRunner {
       this.#deps.log({ level, text, plugin, resource: resource.id });
     }
   }
+}
+
+/** Never rejects, and leaves most of the call's time: an explanation must not change the result. */
+async function explanationOf(
+  { explain }: AgentClass,
+  result: RunResult,
+  call: AgentCall,
+  context: RunContext,
+): Promise<string | undefined> {
+  if (explain === undefined) return undefined;
+  const perform = (signal: AbortSignal) => {
+    const run: RunProgram = (path, args) =>
+      unlessAborted(runCommand(path, args, { allowFailure: true }, { ...context, signal }), signal);
+    return explain(result, call, run);
+  };
+  return await withDeadline(Math.min(EXPLAIN_TIMEOUT_MS, call.timeoutMs / 4), perform, context.signal).catch(
+    () => undefined,
+  );
 }
 
 /** Few agents declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left readable. */

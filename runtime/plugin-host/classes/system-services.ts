@@ -31,6 +31,7 @@ export function systemServices(
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
     interpret: (result, call) => present().interpret(result, call),
+    explain: async (result, call, run) => present().explain?.(result, call, run),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
@@ -64,11 +65,29 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       const unit = unitOf(resource.type);
       return verb === "monitor" ? monitorResult(result, unit) : actionResult(result, verb === "stop", unit);
     },
+    async explain(result, { verb, resource }, run) {
+      const access: SystemdAccess = {
+        ...FILES,
+        systemctl: (args) => run(path, args),
+        journalctl: async (args) => (await run(join(dirname(path), "journalctl"), args)).stdout,
+        warn: () => undefined,
+      };
+      const unit = new SystemdUnit(unitOf(resource.type), access, runtimeDirectory);
+
+      // Any other error of a start is a refusal, and the unit's state may be that of an earlier run.
+      const hasJobFailed = verb === "start" && /^Job for \S+ failed/m.test(result.stderr);
+      const shown = hasJobFailed ? await unit.show() : result;
+      return hasFailed(shown) ? await unit.describeFailure(shown) : undefined;
+    },
   };
 }
 
 function unitOf(type: string): string {
   return UNIT.test(type) ? type : `${type}.service`;
+}
+
+function hasFailed(shown: RunResult): boolean {
+  return unitProperty(shown, "ActiveState") === "failed" || unitProperty(shown, "SubState") === "auto-restart";
 }
 
 function monitorResult(result: RunResult, unit: string): ScriptResult {

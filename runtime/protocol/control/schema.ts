@@ -28,6 +28,7 @@ import {
   versionSchema,
 } from "../peer/kernel.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
+import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
 import type { Immutable } from "../peer/type-equality.ts";
 import { alertTestResultSchema } from "./alert-test.ts";
@@ -186,6 +187,17 @@ export const API = {
     params: Type.Object({ ...agentRequestSchema.properties, node: id, who: text }, closed),
     result: requestOutcomeSchema,
   },
+  /**
+   * Returns a page of the output of each of these resources on one node; to continue, pass the cursors back. Instances without output are left out. `state` is
+   * `absent` for a node that is not in this node's view, `older` if its release cannot do this, and `silent` if it did not respond.
+   */
+  "resource-output": {
+    params: Type.Object({ ...outputQuerySchema.properties, node: id }, closed),
+    result: Type.Object(
+      { state: Type.Enum(["answered", "silent", "older", "absent"]), outputs: outputsSchema },
+      closed,
+    ),
+  },
   /** Lists this node's plugins, usable or not. */
   "plugin-list": { params: empty, result: plugins },
   /**
@@ -259,8 +271,14 @@ export const API = {
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
-  /** Makes this connection read-only, so that later responses are redacted. Used for reports. */
-  "look-only": { params: empty, result: Type.Object({ accepted: Type.Literal(true) }, closed) },
+  /**
+   * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature level 6), an
+   * administrator still gets the output of services that failures quote.
+   */
+  "look-only": {
+    params: Type.Object({ keepOutput: Type.Optional(Type.Boolean()) }, closed),
+    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+  },
   /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
   subscribe: {
     params: Type.Object({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }, closed),

@@ -13,6 +13,7 @@ import { findingSchema } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
+import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
@@ -32,7 +33,7 @@ interface MethodSpec {
   readonly result: TProperties;
   /** Added to the duration that the request itself names, if any. */
   readonly timeoutMs: number;
-  /** Changes nothing and is open to read-only users, so its failure must not end the node. Unknown at feature level 1. */
+  /** Changes nothing and may be open to read-only users, so its failure must not end the node. Unknown at feature level 1. */
   readonly isDiagnostic?: true;
 }
 
@@ -89,6 +90,13 @@ const METHODS = {
   },
   /** Tells when each peer was last heard on each link. Needs feature level 5. */
   links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
+  /** Reads the output of services. The timeout covers a log file and a secret on file systems that hang. Needs feature level 6. */
+  output: {
+    params: { query: outputQuerySchema },
+    result: { outputs: outputsSchema },
+    timeoutMs: 10_000,
+    isDiagnostic: true,
+  },
   /** Collects the node report: some megabytes from the disk or the journal. */
   account: { params: {}, result: { files: nodeReportSchema }, timeoutMs: 30_000, isDiagnostic: true },
 } satisfies Record<string, MethodSpec>;

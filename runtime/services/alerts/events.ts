@@ -4,6 +4,7 @@ import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../
 import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { withoutOutput } from "../../model/secrets.ts";
 import { degradationText } from "../../model/status/reports.ts";
 import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
@@ -85,12 +86,14 @@ export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
 
 /** Undefined for a cancelled operation, and for a probe with the expected result. */
 export function operationEnded(result: OperationResult, node: string): AlertEvent | undefined {
-  const { operation, rc, status, reason, execTimeMs } = result;
+  const { operation, rc, status, execTimeMs } = result;
   if (status === "cancelled") return undefined;
   const { action, intervalMs } = operation;
   const failed = isFailure(result);
   if (!failed && action === "monitor" && intervalMs === 0) return undefined;
-  const text = formatResult(result, node, failed);
+  // Alerts leave the cluster, so they do not quote a service's output.
+  const reason = withoutOutput(result.reason);
+  const text = formatResult({ ...result, reason }, node, failed);
   return {
     kind: "resource",
     node,

@@ -4,7 +4,7 @@ import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
-import type { Operation, OperationResult, Recheck } from "../messages.ts";
+import type { Diagnosis, Operation, OperationResult, Recheck } from "../messages.ts";
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
 
@@ -33,6 +33,7 @@ export type ExecutorInput =
   | { readonly type: "operation-noted"; readonly callId: number }
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
   | Recheck
+  | Diagnosis
   | PluginOutcome<ExecutedKind>
   /** True in a primary view, false in any other, and undefined during view formation. */
   | { readonly type: "activation"; readonly allowed: boolean | undefined }

@@ -122,6 +122,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       case "recheck":
         this.#timetable.request(this.#resources.get(input.resource), input, nowMs);
         break;
+      case "diagnosis":
+        this.#calls.get(input.callId)?.running?.run.diagnose(input.text);
+        break;
       case "plugin-outcome":
         this.#outcome(input.id, input.kind === "fence-device" ? checkOutcome(input.outcome) : input.outcome, nowMs);
         break;

@@ -69,6 +69,8 @@ export class OperationRun {
   #phase: "look" | "act" | "read" = "act";
   #pauseMs = READ_BACK_FIRST_MS;
   #lastRead = "";
+  /** What the host has found out during the current call. */
+  #diagnosis = "";
   /** The observed state before this operation, if known. */
   #rcBefore: number | undefined;
   /** The failure of a stop or reload, until the read-back shows whether it matters. */
@@ -106,6 +108,7 @@ export class OperationRun {
   }
 
   outcome(outcome: AgentOutcome, nowMs: number): Next {
+    this.#diagnosis = "";
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
     if (this.#phase === "act" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
     if (this.#phase === "act") return this.#afterAction(outcome, nowMs);
@@ -119,15 +122,21 @@ export class OperationRun {
     return this.#phase === "act" ? this.#act(nowMs) : this.#read(nowMs);
   }
 
+  /** Adds to the reason if the current call times out. */
+  diagnose(text: string): void {
+    this.#diagnosis = text;
+  }
+
   /** The result on timeout. */
   expire(nowMs: number): ExitStatus {
     const took = Math.round(nowMs - this.startedMs);
     const read = this.#lastRead === "" ? "" : `; last read: ${this.#lastRead}`;
+    const diagnosis = this.#diagnosis === "" ? "" : `; ${this.#diagnosis}`;
     const { action, resource } = this.operation;
     return {
       rc: OCF_GENERIC_ERROR,
       status: "timeout",
-      reason: `${action} of ${resource.id} did not end within ${took} ms${read}`,
+      reason: `${action} of ${resource.id} did not end within ${took} ms${read}${diagnosis}`,
     };
   }
 

@@ -231,6 +231,8 @@ function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
     daemons: {
       of: noDaemon,
       has: () => false,
+      describe: async () => undefined,
+      output: { read: async () => undefined, numberedInstances: async () => [] },
       expireOutput: async () => undefined,
       stopAll: async () => undefined,
       close: () => undefined,

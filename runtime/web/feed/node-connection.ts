@@ -3,6 +3,7 @@
 import { connectApi } from "../../client/connection.ts";
 import { type Cluster, connect } from "../../client/mod.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
+import { OUTPUT_FEATURE_LEVEL } from "../../protocol/peer/output.ts";
 
 const PROBE_INTERVAL_MS = 500;
 /** Silence is counted in intervals, so time in which this process gets no CPU does not count. */
@@ -10,11 +11,16 @@ const SILENT_INTERVALS = 6;
 /** About the time after which its peers give up a node whose main thread hangs. A busy node responds much sooner. */
 export const SILENCE_TIMEOUT_MS = SILENT_INTERVALS * PROBE_INTERVAL_MS;
 
-/** The node redacts every response on this connection, and refuses changes. */
-export async function connectReadOnly(socket: string, timeoutMs = QUERY_TIMEOUT_MS): Promise<Cluster> {
+/** The node redacts every response on this connection, and refuses changes. `keepOutput`: for an administrator, failures still quote a service's output. */
+export async function connectReadOnly(
+  socket: string,
+  timeoutMs = QUERY_TIMEOUT_MS,
+  keepOutput = false,
+): Promise<Cluster> {
   const connection = await connectApi(socket, { timeoutMs });
   try {
-    await connection.call("look-only", {}, { timeoutMs: QUERY_TIMEOUT_MS });
+    const params = keepOutput && (connection.hello.featureLevel ?? 1) >= OUTPUT_FEATURE_LEVEL ? { keepOutput } : {};
+    await connection.call("look-only", params, { timeoutMs: QUERY_TIMEOUT_MS });
     return await connect({ connection });
   } catch (error) {
     connection.close();

@@ -1,4 +1,4 @@
-// The query of a resource's page.
+// The queries of a resource's page.
 
 import * as Type from "typebox";
 import { inspectResource } from "../../client/resources/inspect.ts";
@@ -7,4 +7,10 @@ import { defineQuery } from "./query.ts";
 export const resource = defineQuery(
   Type.Object({ id: Type.String({ maxLength: 1_024 }) }, { additionalProperties: false }),
   (cluster, { id }) => inspectResource(cluster.connection, id),
+);
+
+/** Those of the feed, which all viewers share, lack the output of services. */
+export const failedOperations = defineQuery(
+  Type.Object({}, { additionalProperties: false }),
+  async (cluster) => (await cluster.status()).failedOperations,
 );

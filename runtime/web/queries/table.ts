@@ -7,7 +7,7 @@ import { agents, constraintForm, createForm, editForm } from "./forms.ts";
 import { fencingReadiness, links, topology } from "./nodes.ts";
 import { recentEvents, stopCauses } from "./overview.ts";
 import { plugins, pluginVerification } from "./plugins.ts";
-import { resource } from "./resources.ts";
+import { failedOperations, resource } from "./resources.ts";
 import { events, incident, incidents } from "./timeline.ts";
 import { whatIf } from "./what-if.ts";
 
@@ -19,6 +19,7 @@ export const QUERIES = {
   createForm,
   editForm,
   events,
+  failedOperations,
   fencingReadiness,
   incident,
   incidents,

@@ -7,6 +7,8 @@ export interface QueryRequest {
   readonly socket: string;
   readonly name: string;
   readonly input: unknown;
+  /** Set for an administrator: failures quote the output of services. */
+  readonly keepOutput?: boolean;
 }
 
 export interface ToQueryThread extends QueryRequest {

@@ -116,4 +116,26 @@ describe("resources, changes and plugins in the console", { skip: chromiumMissin
     assert.deepEqual(errors, []);
     await page.context().close();
   });
+
+  test("a failure shows its exit code to everybody, and the service's output to administrators", limit, async () => {
+    const parameters = { program: "sh", arguments: "-c 'echo record of Ann | tr A-Z a-z; exit 3'" };
+    const crash = { id: "crash", agent: "process", parameters, meta: { "migration-threshold": "1" }, on: ["n1"] };
+    await (await web.client.resources.create(crash)).apply();
+    const incident = await eventually(async () => {
+      const { incidents } = await web.client.diagnostics.incidents();
+      return incidents.find(({ title }) => title.includes("crash"));
+    }, "it has failed");
+
+    for (const role of ["administrator", "reader"] as const) {
+      const { page, errors } = await web.open(role);
+      const cause = role === "administrator" ? /exit code 3.*record of ann/ : /exit code 3/;
+      for (const path of ["resources/crash", "timeline", `incidents/${incident.id}`]) {
+        await show(page, path);
+        await (path.startsWith("resources") ? card(page, "Failures") : page).getByText(cause).first().waitFor();
+        if (role === "reader") assert.doesNotMatch((await page.locator("main").textContent()) ?? "", /record of ann/);
+      }
+      assert.deepEqual(errors, []);
+      await page.context().close();
+    }
+  });
 });

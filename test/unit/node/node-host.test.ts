@@ -65,6 +65,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       return { outcome: "done" };
     },
     cutsOff: () => Promise.resolve(undefined),
+    output: { read: async () => undefined, numberedInstances: async () => [] },
     expireOutput: () => Promise.resolve(),
     devicesInUse: () => undefined,
     abort: (kind, id, why) => told.push(`abort ${kind} ${id} ${why}`),

@@ -8,6 +8,7 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import { actionVerbs } from "./action-command.ts";
 import { editVerbs, lifecycleVerbs } from "./edit-command.ts";
 import type { ManyFlags, MoveFlags } from "./handlers.ts";
+import type { LogFlags } from "./logs.ts";
 
 const handlers = () => import("./handlers.ts");
 
@@ -23,6 +24,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (id: string | undefined, options: SessionOptions) =>
         (await import("./show.ts")).showResources(io, options, id, "resources"),
       ),
+    logsVerb(io),
     ...lifecycleVerbs(io),
     withSelectionFlags(
       planVerb("start", "let resources run", [
@@ -61,6 +63,19 @@ export function resourceCommand(io: CliIo): Command {
         await explainResource(io, options, id);
       }),
   ]);
+}
+
+function logsVerb(io: CliIo): Command {
+  return nodeVerb("logs", "show what a service has printed, on all nodes; for administrators", [
+    "systole resource logs web",
+    "systole resource logs web --node node2 --lines 20",
+    "systole resource logs web -f",
+  ])
+    .argument("<resource>", "its id, or that of its group or clone")
+    .option("--node <node>", "only the output on this node")
+    .option("-n, --lines <number>", "show this many of the last lines from each node", "100")
+    .option("-f, --follow", "go on showing new lines, until Ctrl-C")
+    .action(async (id: string, options: LogFlags) => (await import("./logs.ts")).showLogs(io, options, id));
 }
 
 function recoveryVerbs(io: CliIo): Command[] {

@@ -3,6 +3,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { oneLine } from "../../../model/one-line.ts";
+import { withoutOutput } from "../../../model/secrets.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { LOST } from "../../fencer/causes.ts";
 import type { FenceAction, FenceOrder } from "../../fencer/types.ts";
@@ -54,7 +55,7 @@ function failureOf(cib: Element, nodeId: string, resource: string): Cause | unde
   const entry = history?.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_failure_0"));
   if (entry === undefined) return undefined;
   const { operation = "operation", "exit-reason": reason = "" } = entry.attributes;
-  const detail = reason === "" ? "" : ` (${oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "")})`;
+  const detail = reason === "" ? "" : ` (${oneLine(withoutOutput(reason), MAX_REASON_CHARACTERS).replace(/\.$/, "")})`;
   const text = `the ${operation} of ${history?.attributes["id"]} had failed there${detail}`;
   return operation === "stop"
     ? { code: "stop-failed", text }

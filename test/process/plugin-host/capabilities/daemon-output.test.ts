@@ -36,9 +36,9 @@ function longFile(name: string, mebibytes: number): string {
 
 test("a file of the host is truncated to its tail", async () => {
   const path = longFile("own", 2);
-  assert.ok(((await truncateOutput({ path, pid: 0, named: false })) ?? MEBIBYTE) < MEBIBYTE / 8);
+  assert.ok(((await truncateOutput({ path, pid: 0, named: false })) ?? MEBIBYTE) < MEBIBYTE / 3);
   const text = readFileSync(path, "utf8");
-  assert.match(text, /^\[Systole cut this file: it had grown to 2 MiB\. This is its end\.\]\nx{1023}\n/);
+  assert.match(text, /^\[Systole cut this file: \d+ earlier bytes were dropped\.\]\nx{1023}\n/);
   assert.ok(text.endsWith("\nlast words\n"));
 });
 
@@ -52,7 +52,7 @@ test("a file that the operator chose is truncated when the disk is nearly full",
 test("a long file is still found when its directory has been renamed", async (t) => {
   mkdirSync(join(directory, "logs"));
   const path = longFile("logs/app", 65);
-  const output = await openOutput(path, false);
+  const output = await openOutput(path);
   t.after(() => output.file.close());
   const daemon = spawn("sleep", ["600"], { stdio: ["ignore", output.file.descriptor, "ignore"] });
   t.after(() => daemon.kill());
@@ -99,7 +99,7 @@ describe("a daemon that prints endlessly", {
 
 test("a file is opened for appending, and identified by more than its name", async () => {
   const path = join(directory, "fresh");
-  const { file, identity } = await openOutput(path, true);
+  const { file, identity } = await openOutput(path);
   await file.close();
   const { dev, ino } = statSync(path);
   assert.equal(identity, `${dev}:${ino}`);

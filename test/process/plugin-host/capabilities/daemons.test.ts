@@ -84,7 +84,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     await eventually(() => !lives(leader), "the leader ends");
     await eventually(async () => (await daemon.adopt()).leftBehind.length === 2, "both children are found");
     const { leftBehind, ended } = await daemon.adopt();
-    assert.match(ended ?? "", /^sh \(pid \d+\) ended with exit code 3; its last output: last words$/);
+    assert.match(ended ?? "", /^sh \(pid \d+\) ended with exit code 3; its last output: `last words`$/);
     await assert.rejects(daemon.start("sleep", ["1"]), { code: "generic", message: /left pids .* behind/ });
     await daemon.stop({ graceMs: 0 });
     for (const pid of leftBehind) assert.ok(processFacts(pid)?.ended !== false);

@@ -111,3 +111,14 @@ test("a probe that a busy systemd has not answered is retried, and is not a fail
   program(paths.systemctl, `[ -e ${directory}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
   assert.deepEqual(await callService("service", "late", "monitor"), exit(7));
 });
+
+test("a failed unit is explained with its exit code and the output of that run", async () => {
+  const shown = "ActiveState=failed\\nResult=exit-code\\nExecMainCode=1\\nExecMainStatus=3\\nInvocationID=0a1b\\n";
+  program(paths.systemctl, `case $1 in show) printf '${shown}';; start) echo "Job for $2 failed." >&2; exit 1;; esac`);
+  program(join(directory, "journalctl"), `case "$*" in *_SYSTEMD_INVOCATION_ID=0a1b) echo no licence;; esac`);
+  for (const verb of ["monitor", "start"] as const)
+    assert.match((await callService("systemd", "shop", verb)).reason ?? "", /exit code 3.*no licence/, verb);
+
+  program(join(directory, "journalctl"), "exec sleep 600");
+  assert.match((await callService("systemd", "shop", "monitor")).reason ?? "", /exit code 3\./);
+});

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import fc from "fast-check";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
+import { createCibRedactor, withoutOutput } from "../../../../runtime/model/secrets.ts";
 import { KnownSecrets } from "../../../../runtime/node/diagnostics/known-secrets.ts";
-import { lastOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
 import { splitArguments } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
 import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
+import { quotedOutput } from "../../../../sdk/quoted-output.ts";
 import { runs } from "../../../runs.ts";
 
 function configurationWith(value: string) {
@@ -113,8 +113,12 @@ test("the passwords inside a referenced file are secrets, and its other values a
   assert.equal(redact("5432: kiwi lime, plum, pear", secrets), "5432: ******, ******, ******");
 });
 
-test("the last output of a program is redacted before it is truncated", async (t) => {
-  const file = fileWith(t, "kiwi lime plum pear fig ".repeat(100));
-  const output = await lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
-  assert.match(output, /^[* ]+$/);
+test("a quote of a service's output is bounded, and withheld whole whatever it contains", () => {
+  const quotes = ["kiwi", "a ` kiwi", "its last output: `a` kiwi", "kiwi\n".repeat(10_000)].map(quotedOutput);
+  for (const quote of quotes) {
+    assert.ok(quote.includes("kiwi") && quote.length < 500);
+    assert.match(withoutOutput(`db ended${quote}, and left pid 7`), /^db ended; [^k]*$/);
+    assert.doesNotMatch(withoutOutput(`db ended${quote.slice(0, -1)}… and again${quote}`), /kiwi/);
+  }
+  assert.match(withoutOutput(`db ended${quotes[0]}, and left pid 7`), /, and left pid 7$/);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OUTAGE_DELAY_MS } from "../../../../runtime/services/alerts/outages.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
+import { quotedOutput } from "../../../../sdk/quoted-output.ts";
 import { Cluster } from "../cluster.ts";
 
 const LONG_MS = OUTAGE_DELAY_MS + 10_000;
@@ -97,4 +98,17 @@ test("nodes that leave cleanly are no failure, but the loss of quorum is", () =>
   cluster.view([1], "left");
   cluster.run(LONG_MS);
   assert.deepEqual(pager, ["n1 member without quorum"]);
+});
+
+test("an alert names the exit code of a service, but not its output", () => {
+  const reason = `db (pid 7) ended with exit code 3${quotedOutput("record of Ann")}`;
+  const sent: Alert[] = [];
+  started(service("db"), "", (cluster) => {
+    cluster.onAgentCall = (_, { verb }) =>
+      verb === "start" ? { outcome: "error", code: "generic", reason } : undefined;
+    cluster.onAlertCall = (_, { alert }) => void (alert && sent.push(alert));
+  });
+
+  assert.match(JSON.stringify(sent), /exit code 3/);
+  assert.doesNotMatch(JSON.stringify(sent), /Ann/);
 });

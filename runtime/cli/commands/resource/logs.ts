@@ -1,0 +1,44 @@
+// Handler of `resource logs`. Lines go to stdout, and notices to stderr.
+
+import type { LogNotice } from "../../../client/resources/log-sources.ts";
+import { followLogs, type LogLine, readLogs } from "../../../client/resources/logs.ts";
+import { given } from "../../../kernel/objects.ts";
+import type { CliIo } from "../../io.ts";
+import { printable } from "../../render/text.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
+
+export interface LogFlags extends SessionOptions {
+  readonly node?: string;
+  readonly lines: string;
+  readonly follow?: true;
+}
+
+export async function showLogs(io: CliIo, flags: LogFlags, id: string): Promise<void> {
+  const options = {
+    lines: /^\d+$/.test(flags.lines) ? Number(flags.lines) : Number.NaN,
+    ...given({ node: flags.node }),
+  };
+  const printNotice = ({ text }: LogNotice): void => io.err(`${printable(text)}\n`);
+  const formatLine = ({ node, resource, text }: LogLine): string => {
+    // Only what the command line has not named.
+    const source = [...(flags.node === undefined ? [node] : []), ...(resource === id ? [] : [resource])];
+    return `${source.length === 0 ? "" : `${printable(source.join(" "))} | `}${text}\n`;
+  };
+
+  await withClient(io, flags, async (session) => {
+    if (flags.follow) {
+      for await (const entry of followLogs(session, id, { ...options, signal: io.interrupted() })) {
+        if (flags.json) io.out(`${JSON.stringify(entry)}\n`);
+        else if (entry.type === "line") io.out(formatLine(entry));
+        else printNotice(entry);
+      }
+      return;
+    }
+
+    const result = await readLogs(session, id, options);
+    if (flags.json) return printResult(io, flags, result, "");
+    io.out(result.lines.map(formatLine).join(""));
+    result.notices.forEach(printNotice);
+    if (result.lines.length === 0 && options.lines > 0) io.err(`"${printable(id)}" has printed nothing.\n`);
+  });
+}

@@ -1,0 +1,116 @@
+// Finds where the output of a resource can be read, and explains where it cannot.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import {
+  agentOf,
+  baseId,
+  type ConfiguredResource,
+  primitivesOf,
+  readParameters,
+  readResource,
+} from "../../model/cib/resources.ts";
+import { findNode, findResource } from "../../model/edits/plan.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
+import type { Connection } from "../connection.ts";
+import { refuseOlderNodes } from "../older-nodes.ts";
+import { queryReport } from "../session.ts";
+
+/** Says what is missing from the lines, and why. */
+export interface LogNotice {
+  readonly code: "no-output" | "output-skipped" | "file-unreadable" | "not-member" | "node-too-old" | "no-answer";
+  readonly node?: string;
+  readonly resource?: string;
+  readonly text: string;
+}
+
+export interface LogSources {
+  readonly nodes: readonly string[];
+  /** The primitives that may have output. */
+  readonly resources: readonly string[];
+  /** About the other primitives. */
+  readonly notices: readonly LogNotice[];
+  /** The error for an id that is not configured. The output of a deleted resource is kept for some days. */
+  readonly unknown?: string;
+}
+
+/** @throws SystoleError `no-output` if Systole keeps the output of none of its primitives */
+export async function findSources(connection: Connection, id: string, node: string | undefined): Promise<LogSources> {
+  const { node: connected, featureLevel = 1 } = connection.hello;
+  const older = featureLevel < OUTPUT_FEATURE_LEVEL ? [connected] : [];
+  refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
+
+  const { cib, nodes: all, epochMs } = await queryReport(connection);
+  const nodes = node === undefined ? all.map(({ name }) => name) : [orThrow(findNode(cib, node)).name];
+  const place = findResource(cib, id);
+  if ("refused" in place) return { nodes, resources: [id], notices: [], unknown: place.refused };
+
+  const { kept, notices } = sortPrimitives(cib, place.element, epochMs);
+  if (kept.length === 0)
+    throw new SystoleError("no-output", notices.map(({ text }) => text).join(" ") || `"${id}" has no members.`);
+  if (kept.length > OUTPUT_LIMITS.instances)
+    throw new SystoleError("usage", `"${id}" has more than ${OUTPUT_LIMITS.instances} members. Name one of them.`);
+
+  const instanceNumber = id.slice(baseId(id).length);
+  return { nodes, resources: kept.map((primitive) => `${primitive}${instanceNumber}`), notices };
+}
+
+function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
+  const configuration = configurationAt(cib, momentAt(epochMs, localZone));
+  const kept: string[] = [];
+  const notices: LogNotice[] = [];
+
+  for (const primitive of primitivesOf(readResource(configuration, resource))) {
+    const text = whereElse(primitive, readParameters(primitive, configuration.input));
+    if (text === undefined) kept.push(primitive.id);
+    else notices.push({ code: "no-output", resource: primitive.id, text });
+  }
+  return { kept, notices };
+}
+
+/** Where the output of a service is that no plugin starts. */
+function whereElse(primitive: ConfiguredResource, parameters: ReadonlyMap<string, string>): string | undefined {
+  const { id, config } = primitive;
+  const { class: agentClass, type } = config.attributes;
+  const agent = agentOf(primitive);
+
+  const isUnit = agentClass === "systemd" || agentClass === "service";
+  const unit = isUnit ? type : agent === "ocf:systole:systemd-unit" ? parameters.get("unit") : undefined;
+  if (unit !== undefined)
+    return `The output of "${id}" is in the journal of the node that ran it. Run there: journalctl -u ${unit}`;
+
+  if (agent.startsWith("ocf:systole:")) return undefined;
+  return `Systole keeps no output of "${id}", because it does not start the services of ${agent} itself. The messages of the agent are in each node's log: journalctl -u systole`;
+}
+
+export function nodeNotice(node: string, state: Exclude<ApiResult<"resource-output">["state"], "answered">): LogNotice {
+  const missing = "so its output is missing";
+  switch (state) {
+    case "absent":
+      return { code: "not-member", node, text: `${node} is not online, ${missing}.` };
+    case "silent":
+      return { code: "no-answer", node, text: `${node} did not respond in time, ${missing}.` };
+    case "older": {
+      const text = `${node} runs an older release of Systole, ${missing}. It is in plugins/output/ in that node's state directory.`;
+      return { code: "node-too-old", node, text };
+    }
+  }
+}
+
+/** The error for a resource of which nothing could be read. */
+export function noOutput(id: string, sources: LogSources, problems: readonly LogNotice[]): SystoleError {
+  const details = [...problems, ...sources.notices].map(({ text }) => text);
+  if (sources.unknown !== undefined) return new SystoleError("not-found", sources.unknown, { details });
+
+  const [problem] = problems;
+  if (problem !== undefined && problem.code !== "output-skipped")
+    return new SystoleError(problem.code, `No output of "${id}" could be read.`, { details });
+
+  const where = sources.nodes.length === 1 ? sources.nodes.join() : "any node";
+  const text = `"${id}" has no output on ${where}: it has not been started there, or its agent starts no daemon.`;
+  return new SystoleError("no-output", text, { details });
+}

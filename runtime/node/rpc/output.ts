@@ -1,0 +1,76 @@
+// Serves the output of this node's services, and fetches that of another member.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { View } from "../../kernel/membership/view.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import { epochMs } from "../../os/clock.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
+import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
+import { parametersOn } from "../../services/agent-requests.ts";
+import type { ConfiguredNode } from "../config/config.ts";
+import type { PeerRpc } from "./peer-rpc.ts";
+
+const POLL_MS = 200;
+
+type Query = RpcParams<"output">["query"];
+type Outputs = RpcResult<"output">["outputs"];
+
+export interface OutputDeps {
+  readonly plugins: Pick<PluginHost, "output">;
+  readonly nodeName: string;
+  readonly cib: () => Element;
+  readonly redact: (text: string) => string;
+}
+
+export function serveOutput(rpc: PeerRpc, deps: OutputDeps): void {
+  rpc.serve("output", async ({ query }) => {
+    const untilMs = performance.now() + (query.waitMs ?? 0);
+    for (;;) {
+      const outputs = await readOutputs(query, deps);
+      const hasNews = outputs.some((one) => "lines" in one && (one.lines.length > 0 || one.skippedBytes > 0));
+      if (hasNews || performance.now() + POLL_MS > untilMs) return { outputs };
+      await sleep(POLL_MS, undefined, { ref: false });
+    }
+  });
+}
+
+async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, redact }: OutputDeps): Promise<Outputs> {
+  const places = resourcePlaces(cib());
+  const instancesOf = async (id: string): Promise<string[]> => {
+    const mayBeCloned = places.get(id)?.parents.some(({ name }) => name !== "group") ?? true;
+    return [id, ...(mayBeCloned ? await output.numberedInstances(id) : [])];
+  };
+  const instances = new Set((await Promise.all(query.resources.map(instancesOf))).flat());
+
+  const reading = [...instances].slice(0, OUTPUT_LIMITS.instances).map(async (instance) => {
+    const page = await output.read(instance, {
+      lines: query.lines,
+      cursor: query.cursors.find((one) => one.instance === instance)?.cursor,
+      holdsPartialLine: query.waitMs !== undefined,
+      parameters: () => parametersOn(nodeName, instance, cib(), momentAt(epochMs(), localZone)) ?? {},
+      redact,
+    });
+    return page === undefined ? [] : [{ instance, ...page }];
+  });
+  return (await Promise.all(reading)).flat();
+}
+
+export async function collectOutput(
+  rpc: Pick<PeerRpc, "call" | "self">,
+  nodes: readonly Pick<ConfiguredNode, "id" | "name">[],
+  members: readonly Pick<View["members"][number], "id" | "featureLevel">[],
+  { node, ...query }: ApiParams<"resource-output">,
+): Promise<ApiResult<"resource-output">> {
+  const id = nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
+  const level = id === rpc.self ? OUTPUT_FEATURE_LEVEL : members.find((member) => member.id === id)?.featureLevel;
+  if (id === undefined || level === undefined) return { state: "absent", outputs: [] };
+  if (level < OUTPUT_FEATURE_LEVEL) return { state: "older", outputs: [] };
+
+  const result = await rpc.call(id, "output", { query }, query.waitMs);
+  return result === undefined ? { state: "silent", outputs: [] } : { state: "answered", outputs: result.outputs };
+}

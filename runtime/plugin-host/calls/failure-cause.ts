@@ -1,0 +1,80 @@
+// Adds to the failure of an agent's call what the host knows about its service, so that no agent needs code for that.
+
+import { oneLine } from "../../model/one-line.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import type { Lifetime } from "../lifetime.ts";
+
+/** Recovery does not wait longer for a cause, as from a log file that hangs. */
+const MAX_WAIT_MS = 100;
+/** The executor ends an operation at its deadline without the call's outcome, so it is told this long before. */
+const DIAGNOSIS_LEAD_MS = 500;
+/** The limit of `setTimeout`. */
+const MAX_TIMER_MS = 2_147_483_647;
+/** Room for a long path, besides the quoted output. */
+const MAX_CAUSE_CHARACTERS = 700;
+/** An agent that passes on `ended` has named the cause itself. */
+const NAMES_EXIT = /\(pid \d+\) ended (?:with|by) /;
+
+/** The other verbs do not fail a resource. A failed reload leaves it running. */
+const CHANGES_OR_READS_STATE: ReadonlySet<AgentCall["verb"]> = new Set([
+  "monitor",
+  "start",
+  "stop",
+  "promote",
+  "demote",
+  "migrateTo",
+  "migrateFrom",
+]);
+
+/** Resolves to a redacted clause, or to undefined if there is nothing to tell. */
+export type DescribeService = () => Promise<string | undefined>;
+
+function causeWithin(timeoutMs: number, describe: DescribeService): Promise<string | undefined> {
+  return withDeadline(timeoutMs, (signal) => unlessAborted(describe(), signal)).then(
+    (cause) => cause && oneLine(cause, MAX_CAUSE_CHARACTERS),
+    () => undefined,
+  );
+}
+
+function joined(reason: string | undefined, cause: string): string {
+  return reason ? `${reason.replace(/\.$/, "")}; ${cause}` : cause;
+}
+
+/** "stopped" counts, because only the executor knows whether it is a failure. `endsMs`: the deadline, by `performance.now()`. */
+export async function withCause(
+  { verb }: AgentCall,
+  outcome: AgentOutcome,
+  describe: DescribeService,
+  endsMs: number,
+): Promise<AgentOutcome> {
+  const mayBeFailure =
+    outcome.outcome === "error" ||
+    (outcome.outcome === "state" && (outcome.state === "failed" || outcome.state === "stopped"));
+  if (!mayBeFailure || !CHANGES_OR_READS_STATE.has(verb) || NAMES_EXIT.test(outcome.reason ?? "")) return outcome;
+
+  const cause = await causeWithin(Math.min(MAX_WAIT_MS, (endsMs - performance.now()) / 2), describe);
+  return cause === undefined ? outcome : { ...outcome, reason: joined(outcome.reason, cause) };
+}
+
+/** Looks at the service shortly before a call's deadline. */
+export class TimeoutDiagnosis {
+  #cause: string | undefined;
+
+  watch(call: AgentCall, lifetime: Lifetime, describe: DescribeService, onCause: (cause: string) => void): void {
+    const leadMs = Math.min(DIAGNOSIS_LEAD_MS, call.timeoutMs / 2);
+    if (!CHANGES_OR_READS_STATE.has(call.verb) || call.timeoutMs < DIAGNOSIS_LEAD_MS) return;
+
+    const diagnose = async (): Promise<void> => {
+      this.#cause = await causeWithin(leadMs, describe);
+      if (this.#cause !== undefined && !lifetime.isOver) onCause(this.#cause);
+    };
+    const timer = setTimeout(() => void diagnose(), Math.min(call.timeoutMs - leadMs, MAX_TIMER_MS)).unref();
+    lifetime.onEnd(() => clearTimeout(timer));
+  }
+
+  /** The reason of a timeout, with the cause if one was found. */
+  explain(reason: string): string {
+    return this.#cause === undefined ? reason : joined(reason, this.#cause);
+  }
+}

@@ -1,0 +1,60 @@
+// Schemas of a request for the output of services, and of its result. A request names resources, never files.
+
+import * as Type from "typebox";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
+
+/** Older members are not asked. */
+export const OUTPUT_FEATURE_LEVEL = 6;
+
+export const OUTPUT_LIMITS = {
+  /** Resources in a request, and instances in a result. */
+  instances: 64,
+  lines: 10_000,
+  waitMs: 5_000,
+} as const;
+
+const closed = { additionalProperties: false } as const;
+const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const instance = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
+const cursor = Type.Object({ file: Type.String({ maxLength: 64 }), position: count }, closed);
+
+export const outputQuerySchema = Type.Object(
+  {
+    resources: Type.Array(instance, {
+      maxItems: OUTPUT_LIMITS.instances,
+      description: "Primitives, or instances such as db:0.",
+    }),
+    lines: Type.Integer({
+      minimum: 0,
+      maximum: OUTPUT_LIMITS.lines,
+      description: "An instance without a cursor is read from this many lines before its end.",
+    }),
+    cursors: Type.Array(Type.Object({ instance, cursor }, closed), { maxItems: OUTPUT_LIMITS.instances }),
+    waitMs: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: OUTPUT_LIMITS.waitMs,
+        description: "For a follower: how long to wait for new lines. A line that is still being written is held back.",
+      }),
+    ),
+  },
+  closed,
+);
+
+export const outputsSchema = Type.Array(
+  Type.Union([
+    Type.Object(
+      {
+        instance,
+        lines: Type.Array(Type.String()),
+        cursor,
+        hasMore: Type.Boolean(),
+        skippedBytes: count,
+        writtenEpochMs: Type.Number(),
+      },
+      closed,
+    ),
+    Type.Object({ instance, problem: Type.String() }, closed),
+  ]),
+  { maxItems: OUTPUT_LIMITS.instances },
+);

@@ -1,0 +1,23 @@
+// Quotes the output of a service in a message. The node recognises this form, and shows the quote only to administrators (runtime/model/secrets.ts).
+
+/** Bounds what a failure adds to the CIB. */
+const QUOTED_CHARACTERS = 400;
+
+/** Removes the escape sequences that colour a text. */
+export function withoutColours(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: taking them out is the purpose
+  return text.replace(/\u001b\[[0-9;]{0,32}m/g, "");
+}
+
+/** A clause that continues a sentence with the end of `output`, on one line. Empty if there is no output. */
+export function quotedOutput(output: string): string {
+  const line = withoutColours(output)
+    .replace(/[\s\p{Cc}]+/gu, " ")
+    .replaceAll("`", "'")
+    .trim();
+  if (line === "") return "";
+
+  // The rest of a word that the cut divides may be that of a secret.
+  const end = line.length <= QUOTED_CHARACTERS ? line : `…${line.slice(-QUOTED_CHARACTERS).replace(/^\S* /, " ")}`;
+  return `; its last output: \`${end}\``;
+}
