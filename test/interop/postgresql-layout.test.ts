@@ -66,7 +66,7 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   await hasRows(two);
   assert.equal(await cluster.sh(two, `readlink ${DATA}/pg_wal`), WAL);
 
-  // The documented way to lower a setting. Until the primary has run with it, no standby can.
+  // Until the primary has run with a lower setting, no standby can.
   const connections = (node: ClusterNode) => sql(node, "SHOW max_connections");
   for (const node of cluster.nodes) await cluster.sh(node, `echo max_connections = 50 >> ${SETTINGS}`);
   await whileStopped("true");

@@ -162,6 +162,17 @@ test("a former primary drops its logical slot only if the new primary has one of
   assert.match(ran("pg_drop_replication_slot").join(), /ARRAY\['orders'\]/);
 });
 
+test("queries that keep a standby from following a new primary are terminated, if commits wait for standbys", async () => {
+  for (const acks of [0, 1]) {
+    const { context, monitor, addPeer, ran, changeReading } = instance({ history: "00000002", acks });
+    addPeer("node2", "promoted");
+    await spec.start(context());
+    changeReading({ replay: "blocked", offset: 600 });
+    await monitor();
+    assert.equal(ran("pg_terminate_backend").length, acks);
+  }
+});
+
 test("a standby with half a record of the old timeline makes the primary switch its WAL segment", async () => {
   const { answers, context, addPeer, ran, changeReading } = instance({ history: "00000002", inSync: [] });
   answers.set("'forks'", { stdout: JSON.stringify(UPSTREAM) });

@@ -54,11 +54,12 @@ test("a standby retains the primary's backlog, and after its promotion archives 
 });
 
 test("after a crash, a file that the archive refuses is tried again when another has succeeded, and then given up", async () => {
-  const { queue, archive, published } = await successor();
+  const { ran, queue, archive, published } = await successor();
   await archive([]);
   for (const number of [3, 4]) await archive([], segment(number));
   await archive([], segment(4));
   assert.deepEqual([queue(), published()], [[], BACKLOG.offset], "the archive may be down");
+  assert.equal(ran("pg_switch_wal").length, 1);
 
   await archive([]);
   assert.deepEqual(queue(), [segment(3), segment(4)]);

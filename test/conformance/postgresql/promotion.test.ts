@@ -11,10 +11,11 @@ const NEVER = -1_000_000;
 const LOST = { history: "00000002", parent: { history: "00000001", offset: 500 } };
 
 test("a standby starts without a recovery target, and one that has a target is restarted before its promotion", async () => {
-  const { world, stops, context, changeReading } = instance();
+  const { world, answers, stops, context, changeReading } = instance();
   await spec.start(context());
   assert.ok(world.daemon()?.args.includes("--recovery_target_name="));
   changeReading({ hasTarget: true });
+  answers.set("touch /data/standby.signal", () => changeReading({ hasTarget: false }) ?? {});
   await spec.promotion?.promote(context());
   assert.deepEqual([stops.length, world.files.has("/data/standby.signal")], [1, false]);
 });

@@ -18,6 +18,7 @@ const BACKLOG = "archive-backlog";
 /** State key: the backlog of earlier primaries, until this one has archived it. */
 const INHERITED = "archive-inherited";
 const RECHECK_MS = 1_000;
+const SWITCH_SEGMENT = "SET synchronous_commit = local; SELECT pg_current_xact_id(), pg_switch_wal()";
 
 const Inherited = Type.Object({
   backlog: ArchiveBacklog,
@@ -104,6 +105,11 @@ async function retain(ctx: Ctx, reading: Reading, backlog: ArchiveBacklog | unde
   await sql(ctx, dropSlotsSql([ARCHIVE_SLOT]));
 }
 
+/** What a former primary has left in its queue is part of its successor's backlog. */
+async function clearOwnQueue(ctx: Ctx, { archiver }: Reading): Promise<void> {
+  if ((archiver?.waiting.length ?? 0) > 0) await markArchived(ctx, await readQueue(ctx));
+}
+
 /** Called by the monitor of a standby that streams. */
 export async function followBacklog(ctx: Ctx, reading: Reading, { notice }: Peer): Promise<void> {
   // The primary publishes both at its monitor. Until then, the earlier backlog holds.
@@ -111,9 +117,8 @@ export async function followBacklog(ctx: Ctx, reading: Reading, { notice }: Peer
   await retain(ctx, reading, notice.backlog);
   if (notice.backlog === undefined) return;
 
-  // A former primary's queue is part of that backlog.
   await store(ctx, INHERITED, undefined);
-  if ((reading.archiver?.waiting.length ?? 0) > 0) await markArchived(ctx, await readQueue(ctx));
+  await clearOwnQueue(ctx, reading);
 }
 
 /** Called before a promotion at `reading.applied`. A primary that returns still has its own queue. */
@@ -130,6 +135,7 @@ export async function inheritBacklog(ctx: Ctx, reading: Reading, last: Replicati
   const backlog = { ...known, histories: [...known.histories, ...(isYoung ? [`${last.history}.history`] : [])] };
   const inherited = { backlog, end: reading.applied, isExact: exact !== undefined, rounds: 0, refused: [] };
   await store(ctx, INHERITED, inherited satisfies Inherited);
+  await clearOwnQueue(ctx, reading);
 }
 
 /** Adds the history files of promotions that this node has not seen. Their primaries may have archived them. */
@@ -183,7 +189,12 @@ async function advanceInherited(ctx: Ctx, inherited: Inherited, history: string,
   }
   if (waiting.some(isInherited)) return inherited;
   if (refused.length === 0) return undefined;
-  if (rounds === 1) return failing === undefined ? await queue(refused) : inherited;
+  if (rounds === 1) {
+    if (failing === undefined) return await queue(refused);
+    // An idle server would not give the archiver another file.
+    if (waiting.length === 0) await sql(ctx, SWITCH_SEGMENT);
+    return inherited;
+  }
 
   ctx.log.warn(`archive_command refuses ${refused.join(", ")}, which the last primary has probably archived.`);
   return undefined;

@@ -7,30 +7,27 @@ import { publish, publishGeneration } from "../replication/peers.ts";
 import { recordCaughtUp } from "../replication/primary.ts";
 import { nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../replication/record.ts";
 import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive.ts";
-import { isStandby, readControl, readRecordEnd } from "./files.ts";
+import { isStandby, readControl } from "./files.ts";
 import { clearJob } from "./jobs.ts";
 import { clearManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
-import { acksOf, positionOf, type Reading, read, replayLagBytes } from "./reading.ts";
+import { acksOf, positionOf, type Reading } from "./reading.ts";
+import { replayPinned, untilReplayed, verifyReplay } from "./replay.ts";
 import { recordResumption, resumablePosition } from "./resting.ts";
 import { distrustData, isRestored, trustData } from "./restored.ts";
-import { configuredValue, rejectIfExited, startPrimary, startStandby, untilReady } from "./server.ts";
+import { configuredValue, rejectIfExited, startPrimary, untilReady } from "./server.ts";
 import { sql, Unavailable, walFileSql } from "./session.ts";
 import { configure, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
 import { forksOf, laterHistory, newestHistory, nextHistory, restoreHistories } from "./timelines.ts";
-import { lsnOf, parseHistory, timelineOf } from "./wal.ts";
+import { lsnOf, parseHistory } from "./wal.ts";
 
 const POLL_MS = 10;
 const WAKE_AFTER_MS = 5 * POLL_MS;
-const REPLAY_POLL_MS = 50;
 /** The timeline, and from the next line on its history file. No row until recovery has ended. */
 const NEW_TIMELINE = `SELECT t || E'\\n' || ${walFileSql("t || '.history'")}
 FROM (SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) t WHERE NOT pg_is_in_recovery()) promoted`;
-/** PostgreSQL does not tell which transaction a replay waits for. */
-const END_TRANSACTIONS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-WHERE backend_type = 'client backend' AND state <> 'idle' AND pid <> pg_backend_pid()`;
 
 /** The number of standbys that the first commits wait for. */
 function firstAcks(ctx: Ctx, standbyNames: string): number {
@@ -76,36 +73,6 @@ export async function resume(ctx: Ctx): Promise<void> {
   await announce(ctx, claimed);
 }
 
-/** Waits until the standby has replayed all that it has. Queries that block the replay would also block the promotion, so they are ended. */
-async function untilReplayed(ctx: Ctx, first: Reading): Promise<Reading> {
-  let reading = first;
-  while (!reading.isSettled || replayLagBytes(reading) > 0) {
-    if (reading.replay === "blocked") await sql(ctx, END_TRANSACTIONS);
-    await ctx.sleep(REPLAY_POLL_MS);
-    reading = await read(ctx);
-  }
-  return reading;
-}
-
-/** Restarts the standby so that nothing pauses or delays its replay, and no history file leads it into another timeline. */
-async function restartPinned(ctx: Ctx, history: string): Promise<Reading> {
-  await stopServer(ctx);
-  await startStandby(ctx, [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"]);
-  await untilReady(ctx);
-  return await untilReplayed(ctx, await read(ctx));
-}
-
-/** Rejects if the replay has ended before `received`, unless the rest is one incomplete record. */
-async function verifyReplay(ctx: Ctx, { history, applied }: Reading, received: number): Promise<void> {
-  if (applied >= received) return;
-  const end = await readRecordEnd(ctx, { history, offset: applied }, await readControl(ctx));
-  if (end !== undefined && end > received) return;
-
-  await distrustData(ctx);
-  const range = `received WAL up to ${lsnOf(received)}, but can replay it only up to ${lsnOf(applied)}`;
-  throw new AgentError("generic", `Not promoted: PostgreSQL has ${range}. See the server's log.`);
-}
-
 /** Records the new timeline, if it has all that the claim promised. No other copy is rewound before that. Resolves with false until recovery has ended. */
 export async function confirmPromotion(ctx: Ctx, claimed: ReplicationRecord): Promise<boolean> {
   const text = await sql(ctx, NEW_TIMELINE);
@@ -148,9 +115,8 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
   const last = await readRecord(ctx.record);
   const known = laterHistory(await newestHistory(ctx), received.history);
 
-  const isHeld = received.hasTarget || received.replay === "paused" || received.replay === "delayed";
-  const isPinned = isHeld || known > received.history;
-  const replayed = isPinned ? await restartPinned(ctx, received.history) : await untilReplayed(ctx, received);
+  const unpinned = known === received.history ? await untilReplayed(ctx, received) : undefined;
+  const replayed = unpinned ?? (await replayPinned(ctx, received.history));
   if (!(await isAccepted(ctx, last))) await verifyReplay(ctx, replayed, received.offset);
   await inheritBacklog(ctx, replayed, last);
 
@@ -166,7 +132,7 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
   });
 
   if (claimed.history > nextHistory(known)) {
-    if (!isPinned) await restartPinned(ctx, received.history);
+    if (unpinned !== undefined) await replayPinned(ctx, received.history);
     await inheritHistories(ctx, replayed, await restoreHistories(ctx, known, claimed.history, forks));
   }
   await createSlots(ctx, claimed, last);

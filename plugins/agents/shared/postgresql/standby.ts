@@ -25,6 +25,7 @@ import { checkLogins, loginProblem } from "./logins.ts";
 import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { acksOf, positionOf, type Reading, readIfReady, replayLagBytes } from "./reading.ts";
+import { unblockReplay } from "./replay.ts";
 import { isRestored, trustData } from "./restored.ts";
 import { sql } from "./session.ts";
 import { createSlotsSql, DROP_SLOTS, dropSlotsSql, slotOf } from "./slots.ts";
@@ -152,8 +153,13 @@ export async function monitorFollower(
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
+  const record = await readRecord(ctx.record);
   // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
-  const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
+  const isInSync = record?.inSync.includes(ctx.node) === true;
+  // Only its replay can make it connect again, and commits may be waiting for that.
+  const isAwaited = record !== undefined && record.acks > 0 && (!isInSync || record.history !== reading.history);
+  if (mayRepair && isAwaited) await unblockReplay(ctx, reading);
+
   const outcome =
     mayRepair && !isInSync
       ? await repair(ctx, primary, replayed, reading.offset)
