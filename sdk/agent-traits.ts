@@ -1,4 +1,4 @@
-// Validates the declarations of a resource agent: clone meta attributes, exclusivity and operator actions. Shared by the node and the conformance kit.
+// Validates what a resource agent declares: clone meta attributes, exclusivity, reloadable parameters and actions. Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
 import type { Exclusive } from "./resource-agent.ts";
@@ -15,6 +15,8 @@ export interface ActionDescription {
 export interface AgentTraits {
   readonly cloneMeta?: Readonly<Record<string, string>>;
   readonly exclusive?: Exclusive;
+  /** The parameters that change without a restart, with the default applied. Absent if the agent can reload nothing. */
+  readonly reloadable?: readonly string[];
   /** Sorted by name. */
   readonly actions?: readonly ActionDescription[];
 }
@@ -69,6 +71,25 @@ function readExclusive(exclusive: unknown, parameters: TObject): Exclusive | und
   return unless.length === 0 ? { reason } : { reason, unless: Object.fromEntries(unless) };
 }
 
+function readReloadable(reloadable: unknown, parameters: TObject, hasReload: boolean): AgentTraits["reloadable"] {
+  const names = Object.keys(parameters.properties);
+  if (reloadable === undefined) return hasReload ? names : undefined;
+  if (!Array.isArray(reloadable)) throw new Error("reloadable must be a list of parameter names");
+
+  const unknown = reloadable.findIndex((name) => !names.includes(name));
+  if (unknown >= 0) throw new Error(`reloadable has ${JSON.stringify(reloadable[unknown])}, which is no parameter`);
+  return names.filter((name) => reloadable.includes(name));
+}
+
+/** The parameters whose change needs a restart. Undefined if any change does. */
+export function restartParameters(agent: {
+  readonly parameters: TObject;
+  readonly reloadable?: readonly string[] | undefined;
+}): string[] | undefined {
+  const { parameters, reloadable } = agent;
+  return reloadable && Object.keys(parameters.properties).filter((name) => !reloadable.includes(name));
+}
+
 function readActions(actions: unknown, isFunction: IsFunction): AgentTraits["actions"] {
   const read = readEntries(actions, "actions").map(([name, action]): ActionDescription => {
     if (!ACTION_NAME.test(name))
@@ -88,10 +109,19 @@ export function readAgentTraits(
   isFunction: IsFunction,
 ): AgentTraits {
   const { promotion } = spec;
-  if (isRecord(promotion) && promotion["veto"] !== undefined && !isFunction("promotion.veto"))
-    throw new Error("promotion.veto must be a function");
+  for (const name of ["veto", "vetoStop"]) {
+    if (isRecord(promotion) && promotion[name] !== undefined && !isFunction(`promotion.${name}`))
+      throw new Error(`promotion.${name} must be a function`);
+  }
+
   const cloneMeta = readCloneMeta(spec["cloneMeta"]);
   const exclusive = readExclusive(spec["exclusive"], parameters);
+  const reloadable = readReloadable(spec["reloadable"], parameters, isFunction("reload"));
   const actions = readActions(spec["actions"], isFunction);
-  return { ...(cloneMeta && { cloneMeta }), ...(exclusive && { exclusive }), ...(actions && { actions }) };
+  return {
+    ...(cloneMeta && { cloneMeta }),
+    ...(exclusive && { exclusive }),
+    ...(reloadable && { reloadable }),
+    ...(actions && { actions }),
+  };
 }

@@ -87,6 +87,7 @@ export {
   type Exclusive,
   type Notification,
   type OperatorAction,
+  type PlannedStop,
   type ResourceAgentSpec,
   type ResourceReport,
   type ResourceState,

@@ -43,6 +43,12 @@ export interface Switchover {
   readonly isPreview: boolean;
 }
 
+/** A planned change that would stop or restart some instances, while the clone keeps a promoted one. */
+export interface PlannedStop {
+  /** Their nodes, sorted. This node is among them only if another is promoted in its place. */
+  readonly nodes: readonly string[];
+}
+
 /** Restricts a resource to one node at a time. */
 export interface Exclusive {
   readonly reason: string;
@@ -98,6 +104,11 @@ export interface ResourceAgentSpec<
   readonly cloneMeta?: Readonly<Record<string, string>>;
   /** If set, a clone with more than one instance is refused. */
   readonly exclusive?: Exclusive;
+  /**
+   * The parameters that change without a restart. `reload` is called, if there is one, and every later call gets the new values. Default: all if the agent has
+   * `reload`, otherwise none.
+   */
+  readonly reloadable?: readonly string[];
   /** Reads the state, without side effects. Called on every node; returns `stopped` where the software is not installed. */
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /**
@@ -119,6 +130,8 @@ export interface ResourceAgentSpec<
     demote(ctx: Context<Static<Schema>, P>): Promise<void>;
     /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes no state. */
     veto?(ctx: Context<Static<Schema>, P>, switchover: Switchover): Promise<string | undefined>;
+    /** Called on the promoted instance before a planned stop of instances that it may need, such as its last synchronous replica. Otherwise like `veto`. */
+    vetoStop?(ctx: Context<Static<Schema>, P>, stop: PlannedStop): Promise<string | undefined>;
   };
   /** For live migration: `to` on the source, then `from` on the target, then `stop` on the source. */
   readonly migration?: {

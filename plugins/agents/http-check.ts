@@ -43,6 +43,7 @@ export default defineResourceAgent({
       }),
     ),
   }),
+  reloadable: ["url", "status", "text", "timeout", "tries", "certificate"],
   permissions: { net: ["{url}"], daemon: ["sleep infinity"] },
   timeouts: { monitor: "20s", start: "60s", stop: "10s" },
   async monitor({ daemon, fetch, params, remainingMs, sleep }) {

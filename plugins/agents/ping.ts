@@ -75,6 +75,7 @@ export default defineResourceAgent({
   name: "ping",
   summary: "Publishes the number of reachable hosts as a node attribute",
   parameters,
+  reloadable: ["hosts", "multiplier", "dampening", "attempts", "timeout"],
   permissions,
   timeouts: { monitor: "60s", start: "60s", stop: "20s" },
   async monitor(ctx) {

@@ -76,6 +76,7 @@ export default defineResourceAgent({
       }),
     ),
   }),
+  reloadable: ["readyUrl", "stopSignal", "killAfter"],
   permissions: {
     run: [CLIENTS_COMMAND],
     daemon: ["{program}"],

@@ -13,6 +13,7 @@ import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } 
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./shared/redis/replica.ts";
 import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
+import { vetoStop } from "./shared/redis/stop-veto.ts";
 import { refuseHeldPort, stopStrayServer, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
@@ -123,6 +124,7 @@ export default defineResourceAgent({
   summary: "Redis with one primary and replicas",
   parameters,
   permissions,
+  reloadable: ["maxLag", "maxLagBytes", "takeDataOf", "password", "replicationPassword", "killAfter"],
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
   monitor,
@@ -178,6 +180,7 @@ export default defineResourceAgent({
         switchoverProblem(await measurePrimary(ctx, redis, await read(redis)), target),
       );
     },
+    vetoStop,
   },
   async notify(ctx, { type, operation, promoting }) {
     await ctx.schedule.recheck(100);

@@ -3,7 +3,11 @@
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import { AGENT_REQUEST_FEATURE_LEVEL, type PeerAgentRequest } from "../protocol/peer/agent-requests.ts";
+import {
+  AGENT_REQUEST_FEATURE_LEVEL,
+  type PeerAgentRequest,
+  STOP_VETO_FEATURE_LEVEL,
+} from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
 import { operatorEvent } from "./operator-actions.ts";
 
@@ -30,7 +34,8 @@ export async function handleAgentRequest(
     const result = outcome.outcome === "done" ? `is done: ${outcome.text}` : `is not confirmed: ${outcome.reason}`;
     record(`The action "${call.action}" of ${resource} on ${node} ${result}`);
   } else if (outcome.outcome === "refused" && outcome.code === "agent-refused") {
-    record(`${resource} on ${node} vetoes a switchover that ${who} asks for: ${outcome.reason}`);
+    const what = call.verb === "veto" ? "a switchover" : `a stop on ${call.nodes.join(", ")}`;
+    record(`${resource} on ${node} vetoes ${what} that ${who} asks for: ${outcome.reason}`);
   }
   return outcome;
 }
@@ -45,6 +50,10 @@ async function forward(
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
   if (member.featureLevel < AGENT_REQUEST_FEATURE_LEVEL) {
     const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
+    return { outcome: "refused", code: "node-too-old", reason };
+  }
+  if (question.call.verb === "veto-stop" && member.featureLevel < STOP_VETO_FEATURE_LEVEL) {
+    const reason = `${node} runs an older release of Systole, which cannot veto a stop.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }
   // Never retried: an action need not be idempotent.

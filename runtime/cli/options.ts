@@ -46,7 +46,10 @@ export function planVerb(name: string, description: string, examples: readonly s
 export const FORCE_SWITCHOVER = "--force-switchover";
 
 export function forceSwitchover(): Option {
-  return new Option(FORCE_SWITCHOVER, "do not ask the promoted instance whether a switchover is safe");
+  return new Option(
+    FORCE_SWITCHOVER,
+    "do not ask the promoted instance whether a switchover or the stop of a replica is safe",
+  );
 }
 
 /** Offers that option as --force, unless --force already has a meaning: overriding a name check must not imply accepting data loss. */

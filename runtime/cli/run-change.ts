@@ -76,8 +76,8 @@ export function withVetoHint<T>(flags: ChangeOptions, work: Promise<T>): Promise
   });
 }
 
-function formatVeto({ forceFlag = FORCE_SWITCHOVER }: ChangeOptions, { message }: SystoleError): string {
-  return `${message} To go ahead without this check, at the risk of losing data, add ${forceFlag}.`;
+function formatVeto({ forceFlag = FORCE_SWITCHOVER }: ChangeOptions, { message, data }: SystoleError): string {
+  return `${message} To go ahead without this check, at the risk of ${data["risk"]}, add ${forceFlag}.`;
 }
 
 /** With --wait, returns when the cluster has carried the change out. */

@@ -8,6 +8,8 @@ import type { Report } from "./records/resource-report.ts";
 const MAX_REASON_CHARACTERS = 400;
 const FAILED = "Reload failed, and the service keeps running";
 
+const RECORDED_AS = ["start", "promote"];
+
 export function isReload(action: string): boolean {
   return action === "reload" || action === "reload-agent";
 }
@@ -39,7 +41,8 @@ export function failedReloads(cib: Element): FailedReload[] {
   return histories.flatMap(({ attributes: { id: resource = "" }, children }) =>
     children.flatMap(({ attributes }) => {
       const { on_node: node = "", "exit-reason": reason = "", "transition-key": transitionKey = "" } = attributes;
-      const isDone = attributes["operation"] === "start" && attributes["transition-magic"]?.startsWith("0:0;");
+      const isDone =
+        RECORDED_AS.includes(attributes["operation"] ?? "") && attributes["transition-magic"]?.startsWith("0:0;");
       return isDone && reason !== "" ? [{ resource, node, reason, transitionKey }] : [];
     }),
   );

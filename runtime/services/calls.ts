@@ -41,7 +41,7 @@ export type AgentVerb =
  * Operator requests. They are not operations: they leave no history, and cannot fail the resource.
  * - `action`: named by the meta attribute `action`. The `reason` of "done" is the message for the operator.
  * - `veto`: `target` names the node to be promoted, if any; `preview` is set if no change follows. "error" refuses the switchover, and "done" allows it, as
- * it does for scripts and agents without a veto.
+ * it does for scripts and agents without a veto. With `stopping`, a space-separated list of nodes, it is about the stop of those instances instead.
  */
 export type RequestVerb = "action" | "veto";
 

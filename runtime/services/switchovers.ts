@@ -1,4 +1,4 @@
-// Predicts the switchovers that a change would cause. It asks the scheduler, so constraints on other resources count too.
+// Predicts the switchovers and the stops of instances that a change would cause. It asks the scheduler, so constraints on other resources count too.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -16,24 +16,32 @@ export interface Switchover extends Promoted {
   readonly target: string | undefined;
 }
 
+/** Instances that stop or restart, while their clone keeps a primary. */
+export interface ReplicaStop extends Promoted {
+  readonly stopping: readonly string[];
+}
+
+/** The plans without a change and with it. */
+export interface Plans {
+  readonly running: Schedule;
+  readonly changed: Schedule;
+}
+
 /** The node on which the operator wants a resource promoted. */
 export interface NamedTarget {
   readonly resource: string;
   readonly node: string;
 }
 
-/** The switchovers caused by replacing `cib` with `next`, excluding those that are planned anyway. */
+/** The switchovers that a change of `cib` causes, excluding those that are planned anyway. */
 export function switchoversOf(
   cib: Element,
-  next: Element,
+  { running, changed }: Plans,
   promoted: readonly Promoted[],
-  plan: (cib: Element) => Schedule,
   namedTarget?: NamedTarget,
 ): Switchover[] {
-  const running = plan(cib);
   // Nothing is promoted without quorum, and such a node must remain stoppable.
   if (!running.quorate) return [];
-  const changed = plan(next);
   return promoted.flatMap(({ resource, node }) => {
     const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);
     const promotedBefore = promotedNodes(instancesIn(running.placements));
@@ -44,7 +52,7 @@ export function switchoversOf(
     // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be promoted.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
     if (promotedAfter.includes(node)) {
-      const isRestarted = demotes(changed, resource, node) && !demotes(running, resource, node);
+      const isRestarted = addedOn({ running, changed }, "demote", resource).includes(node);
       const target = postponed ?? (isRestarted ? node : undefined);
       return target === undefined ? [] : [{ resource, node, target }];
     }
@@ -56,11 +64,28 @@ export function switchoversOf(
   });
 }
 
-function demotes({ graph }: Schedule, resource: string, node: string): boolean {
-  return graph.synapses.some(
-    ({ action }) =>
-      action.operation === "demote" && action.node === node && baseId(action.primitive?.id ?? "") === resource,
-  );
+/** The stops that a change causes, excluding those that are planned anyway. A primary that stops or restarts without a successor needs no replica. */
+export function replicaStopsOf(plans: Plans, promoted: readonly Promoted[]): ReplicaStop[] {
+  if (!plans.running.quorate) return [];
+
+  return promoted.flatMap(({ resource, node }) => {
+    const stopping = addedOn(plans, "stop", resource);
+    const primariesIn = ({ placements }: Schedule) =>
+      promotedNodes(placements.filter((one) => baseId(one.resource) === resource));
+    const keepsPrimary = primariesIn(plans.changed).some((primary) => !stopping.includes(primary));
+    const isAsked = stopping.length > 0 && keepsPrimary && primariesIn(plans.running).includes(node);
+    return isAsked ? [{ resource, node, stopping }] : [];
+  });
+}
+
+/** The nodes on which only the changed plan has this operation, sorted. */
+function addedOn({ running, changed }: Plans, operation: string, resource: string): string[] {
+  const nodesIn = ({ graph }: Schedule): string[] =>
+    graph.synapses.flatMap(({ action }) =>
+      action.operation === operation && baseId(action.primitive?.id ?? "") === resource ? (action.node ?? []) : [],
+    );
+  const planned = nodesIn(running);
+  return [...new Set(nodesIn(changed))].filter((node) => !planned.includes(node)).sort();
 }
 
 function promotedNodes(instances: readonly Placement[]): string[] {

@@ -136,8 +136,9 @@ export class AgentRunner implements AgentHost {
         const outcome = outcomeOf(call, result);
         this.#updateState(resource, installed, call.verb, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, result);
-        // As on a node: an agent that can reload needs no restart for any parameter.
-        respond(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
+        // The change that a test makes stands for one that the agent can reload, if there is any.
+        const { reload, reloadable } = service.agent.spec;
+        respond((reload ?? reloadable) === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
     });
     this.#calls.set(call.id, running);
@@ -213,8 +214,11 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: AgentContext): P
     }
     case "reload":
       return await spec.reload?.(ctx);
-    case "veto":
-      return await spec.promotion?.veto?.(ctx, { target: call.meta["target"], isPreview: false });
+    case "veto": {
+      const { target, stopping } = call.meta;
+      if (stopping !== undefined) return await spec.promotion?.vetoStop?.(ctx, { nodes: stopping.split(" ") });
+      return await spec.promotion?.veto?.(ctx, { target, isPreview: false });
+    }
     case "action": {
       const name = call.meta["action"] ?? "";
       const action = new Map(Object.entries(spec.actions ?? {})).get(name);

@@ -251,7 +251,7 @@ class SimulatedCluster implements TestCluster {
 
   #promotedWithVeto(): Promoted[] {
     return Object.entries(this.#scenario.resources)
-      .filter(([, { agent }]) => agent.spec.promotion?.veto !== undefined)
+      .filter(([, { agent }]) => (agent.spec.promotion?.veto ?? agent.spec.promotion?.vetoStop) !== undefined)
       .flatMap(([resource]) => {
         const node = this.where(resource);
         return node !== undefined && this.roles(resource)[node] === "promoted" ? [{ resource, node }] : [];

@@ -1,10 +1,10 @@
-// Operator requests to the agents of a test cluster: actions, and vetoes before a planned switchover.
+// Operator requests to the agents of a test cluster: actions, and vetoes before a planned switchover or stop.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
-import { type Promoted, switchoversOf } from "../services/switchovers.ts";
+import { type Promoted, replicaStopsOf, switchoversOf } from "../services/switchovers.ts";
 import { md5Hex } from "../sim/hashes.ts";
 import type { ClusterHarness } from "./harness.ts";
 import type { SimulatedHost } from "./host.ts";
@@ -59,7 +59,7 @@ export async function runAction(
   throw new Refusal(response.code, `${action} of ${resource} on ${node} failed: ${response.reason}`);
 }
 
-/** Asks each instance that the change would demote, as the CLI does. */
+/** Asks each instance that the change would demote or deprive of others, as the CLI does. */
 export async function refuseIfVetoed(
   harness: ClusterHarness,
   promoted: readonly Promoted[],
@@ -68,10 +68,24 @@ export async function refuseIfVetoed(
   if (promoted.length === 0) return;
   const nowEpochSeconds = Math.floor(change.at.clock.epochMs(harness.queue.nowMs) / 1_000);
   const plan = (cib: Element) => schedule(cib, { nowEpochSeconds, md5Hex });
-  for (const { resource, node, target } of switchoversOf(change.cib, change.next, promoted, plan, change.named)) {
-    const response = await requestAgent(harness, node, { resource, verb: "veto", meta: given({ target }) });
+  const plans = { running: plan(change.cib), changed: plan(change.next) };
+  const questions = [
+    ...replicaStopsOf(plans, promoted).map((one) => ({
+      ...one,
+      what: "stop",
+      meta: { stopping: one.stopping.join(" ") },
+    })),
+    ...switchoversOf(change.cib, plans, promoted, change.named).map((one) => ({
+      ...one,
+      what: "switchover",
+      meta: given({ target: one.target }),
+    })),
+  ];
+
+  for (const { resource, node, what, meta } of questions) {
+    const response = await requestAgent(harness, node, { resource, verb: "veto", meta });
     if (response.outcome === "done") continue;
-    const text = `${resource} on ${node} refuses the switchover: ${response.reason}`;
+    const text = `${resource} on ${node} refuses the ${what}: ${response.reason}`;
     harness.record(text);
     throw new Refusal(response.code === "agent-refused" ? "vetoed" : "veto-unknown", text);
   }

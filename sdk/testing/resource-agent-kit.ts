@@ -2,7 +2,12 @@
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
-import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/features.ts";
+import {
+  MIGRATION_SCENARIOS,
+  PARAMETER_SCENARIOS,
+  RELOAD_SCENARIOS,
+  RELOADABLE_SCENARIOS,
+} from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
 import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
 import {
@@ -47,15 +52,17 @@ function scenariosOf({
   promotion,
   migration,
   reload,
+  reloadable,
   notify,
   actions,
 }: AnyResourceAgentSpec): Readonly<Record<string, Scenario>> {
   return {
     ...AGENT_SCENARIOS,
     ...(promotion === undefined ? {} : PROMOTION_SCENARIOS),
-    ...(promotion?.veto === undefined ? {} : VETO_SCENARIOS),
+    ...((promotion?.veto ?? promotion?.vetoStop) === undefined ? {} : VETO_SCENARIOS),
     ...(actions === undefined ? {} : ACTION_SCENARIOS),
     ...(reload === undefined && notify === undefined ? {} : RELOAD_SCENARIOS),
+    ...(reload === undefined && reloadable !== undefined ? RELOADABLE_SCENARIOS : {}),
     ...(migration === undefined ? {} : MIGRATION_SCENARIOS),
     ...PARAMETER_SCENARIOS,
   };
@@ -69,6 +76,7 @@ function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
     VETO_SCENARIOS,
     ACTION_SCENARIOS,
     RELOAD_SCENARIOS,
+    RELOADABLE_SCENARIOS,
     MIGRATION_SCENARIOS,
   ].flatMap((some) => Object.keys(some));
   return Object.fromEntries(

@@ -86,6 +86,13 @@ function permissionTable({ permissions }: Manifest): string {
   return rows.length === 0 ? "It needs none." : ["| it may | |", "|---|---|", ...rows].join("\n");
 }
 
+function reloadableText({ reloadable = [], parameters }: Manifest): string[] {
+  if (reloadable.length === 0) return [];
+  const isAll = reloadable.length === Object.keys(parameters.properties).length;
+  const names = isAll ? "all of them" : reloadable.map(code).join(", ");
+  return [`These change [without a restart](../restarts.md#changed-parameters): ${names}.`];
+}
+
 function timeoutText({ timeouts }: Manifest): string {
   const words = Object.entries(timeouts ?? {}).map(([operation, time]) => `\`${operation}\` ${time}`);
   return `Recommended timeouts: ${words.join(", ")}.`;
@@ -97,6 +104,7 @@ export function agentReference(manifest: Manifest): string {
     BEGIN,
     "## Parameters",
     parameterTable(manifest),
+    ...reloadableText(manifest),
     timeoutText(manifest),
     "## Permissions",
     "The node allows this agent nothing else. `{name}` stands for the value of a parameter, `*` for any text.",

@@ -70,6 +70,7 @@ export default defineResourceAgent({
   name: "filesystem",
   summary: "Mounts a disk, an image file, a share, a directory or memory",
   parameters,
+  reloadable: ["killAfter"],
   permissions,
   exclusive,
   timeouts: { monitor: "20s", start: "60s", stop: "60s" },

@@ -87,12 +87,23 @@ export class Change {
     const draft = await this.draft();
     const { before, after } = draft;
     const veto = await previewVeto(this.#session, before, after, options, this.#spec.goal?.(before));
-    const { diffConfigurations, planChange, reelectionWarnings, requireValid } = await import("./plan.ts");
+    const { diffConfigurations, parameterNotes, planChange, reelectionWarnings, requireValid } = await import(
+      "./plan.ts"
+    );
     requireValid(after);
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions)];
-    return { ...draft, ...plan, warnings, diff: diffConfigurations(before, after), interruptions, ...given({ veto }) };
+    const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
+    return {
+      ...draft,
+      ...plan,
+      warnings,
+      cautions,
+      diff: diffConfigurations(before, after),
+      interruptions,
+      ...given({ veto }),
+    };
   }
 
   /** The preview with the risks of the change, and the approval that ties `applyApproved` to it. Changes nothing. */

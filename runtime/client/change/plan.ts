@@ -5,6 +5,7 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { momentAt } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
@@ -13,7 +14,7 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
-import { deferredRestarts } from "./deferred-restarts.ts";
+import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { guessedActions } from "./pending-probes.ts";
 import type { Plan } from "./types.ts";
 
@@ -61,6 +62,21 @@ export function reelectionWarnings(actions: readonly PlannedAction[]): string[] 
     (id) =>
       `The primary of ${id} restarts. Another instance may be promoted instead; what runs with the primary then moves there.`,
   );
+}
+
+/** Says what new parameters mean for the running instances. */
+export function parameterNotes(before: Element, after: Element, actions: readonly PlannedAction[]): string[] {
+  const moment = momentAt(Date.now(), localZone);
+  const changed = [...new Set(actions.map(({ subject }) => baseId(subject)))].filter((id) =>
+    hasNewParameters(before, after, id, moment),
+  );
+
+  return changed.flatMap((id) => {
+    const verbs = actions.filter(({ subject }) => baseId(subject) === id).map(({ verb }) => verb);
+    if (verbs.every((verb) => verb === "Reload")) return `${id} takes the change without a restart.`;
+    const restarts = verbs.filter((verb) => verb === "Restart").length;
+    return restarts > 1 ? `The ${restarts} instances of ${id} restart together, not one at a time.` : [];
+  });
 }
 
 /** The resources that these actions interrupt, and the nodes that they fence. */

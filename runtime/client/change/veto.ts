@@ -1,4 +1,4 @@
-// Lets promoted instances veto a planned switchover, before anything is changed.
+// Lets promoted instances veto a planned switchover, or the stop of instances that they need, before anything is changed.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -6,7 +6,14 @@ import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { type Promoted, type Switchover, switchoversOf } from "../../services/switchovers.ts";
+import { type PeerAgentRequest, STOP_VETO_FEATURE_LEVEL } from "../../protocol/peer/agent-requests.ts";
+import {
+  type Promoted,
+  type ReplicaStop,
+  replicaStopsOf,
+  type Switchover,
+  switchoversOf,
+} from "../../services/switchovers.ts";
 import { callAgent, describeAgent } from "../agent-requests.ts";
 import type { Session } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -14,6 +21,21 @@ import type { PreviewOptions } from "./types.ts";
 
 /** Includes the wait for a monitor that is running. */
 const VETO_TIMEOUT_MS = 30_000;
+
+/** What a promoted instance is asked. */
+interface Question extends Promoted {
+  readonly call: PeerAgentRequest["call"];
+  /** Follows "refuses to". */
+  readonly what: string;
+  /** Of overriding the veto. */
+  readonly risk: string;
+}
+
+interface Vetoer extends Promoted {
+  readonly verbs: readonly string[];
+}
+
+const VETOES = ["veto", "vetoStop"];
 
 interface VetoOptions extends PreviewOptions {
   readonly isPreview?: true;
@@ -36,8 +58,15 @@ export async function checkVetoes(
   // The scheduler is large.
   const { scheduleNow } = await import("./plan.ts");
   const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
-  for (const switchover of switchoversOf(before, after, promoted, scheduleNow, target))
-    await requestConsent(session, switchover, options);
+  const plans = { running: scheduleNow(before), changed: scheduleNow(after) };
+  const having = (verb: string) => promoted.filter(({ verbs }) => verbs.includes(verb));
+
+  // The stops come first, because an agent prepares for a switchover that it allows.
+  const questions = [
+    ...replicaStopsOf(plans, having("vetoStop")).map(stopQuestion),
+    ...switchoversOf(before, plans, having("veto"), target).map((one) => switchoverQuestion(one, options)),
+  ];
+  for (const question of questions) await requestConsent(session, question, options);
 }
 
 /** Returns the error that `checkVetoes` would throw. */
@@ -65,33 +94,48 @@ export function isVeto({ code }: SystoleError): boolean {
 }
 
 /** Agents without a veto are not called, so a busy one delays nothing. */
-async function promotedWithVeto(session: Session, resources: readonly ResourceStatus[]): Promise<Promoted[]> {
-  const found: Promoted[] = [];
+async function promotedWithVeto(session: Session, resources: readonly ResourceStatus[]): Promise<Vetoer[]> {
+  const found: Vetoer[] = [];
   for (const { id, agent, activities, members } of resources) {
     found.push(...(await promotedWithVeto(session, members)));
     const healthy = activities.filter(({ role, failed, unclean }) => role === "Promoted" && !failed && !unclean);
     if (healthy.length === 0 || !agent?.startsWith("ocf:systole:")) continue;
     const description = await describeAgent(session, agent);
     // An agent that this node cannot load may have a veto where it runs.
-    if (description !== undefined && !description.verbs.includes("veto")) continue;
-    found.push(...healthy.map(({ node }) => ({ resource: id, node })));
+    const verbs = VETOES.filter((verb) => description?.verbs.includes(verb) ?? isRelayed(session, verb));
+    if (verbs.length > 0) found.push(...healthy.map(({ node }) => ({ resource: id, node, verbs })));
   }
   return found;
 }
 
-async function requestConsent(session: Session, switchover: Switchover, options: VetoOptions): Promise<void> {
+function isRelayed({ hello }: Session, verb: string): boolean {
+  return verb === "veto" || (hello.featureLevel ?? 0) >= STOP_VETO_FEATURE_LEVEL;
+}
+
+function switchoverQuestion(switchover: Switchover, { isPreview }: VetoOptions): Question {
   const { resource, node, target } = switchover;
-  const call = { verb: "veto", ...given({ target, isPreview: options.isPreview }) } as const;
+  const call = { verb: "veto", ...given({ target, isPreview }) } as const;
+  return { resource, node, call, what: formatDemotion(switchover), risk: "losing data" };
+}
+
+function stopQuestion({ resource, node, stopping }: ReplicaStop): Question {
+  const call = { verb: "veto-stop", nodes: stopping } as const;
+  return { resource, node, call, what: `allow a stop on ${stopping.join(", ")}`, risk: "blocking writes" };
+}
+
+async function requestConsent(session: Session, question: Question, options: VetoOptions): Promise<void> {
+  const { resource, node, call, what, risk } = question;
   const outcome = await callAgent(session, { resource, node, call, timeoutMs: VETO_TIMEOUT_MS });
   if (outcome.outcome === "done") return;
   const instance = `"${resource}" on ${node}`;
-  const what = formatDemotion(switchover);
   const reason = outcome.reason.replace(/\.?$/, ".");
   if (outcome.code === "agent-refused")
-    throw new SystoleError("vetoed", `${instance} refuses to ${what}: ${reason} Nothing was changed.`);
+    throw new SystoleError("vetoed", `${instance} refuses to ${what}: ${reason} Nothing was changed.`, {
+      data: { risk },
+    });
   if (outcome.code !== "node-too-old") {
     const text = `It could not be checked whether ${instance} can safely ${what}: ${reason} Nothing was changed; try again.`;
-    throw new SystoleError("veto-unknown", text);
+    throw new SystoleError("veto-unknown", text, { data: { risk } });
   }
   options.onProgress?.({ kind: "warning", text: `${instance} was not asked whether it can ${what}: ${reason}` });
 }

@@ -2,6 +2,8 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { formatTransitionKey, formatTransitionMagic, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
+import { isReload } from "../../model/failed-reload.ts";
+import { recordedReload } from "../../model/history/reload.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { digestText, filterForDigest } from "../../services/scheduler/digest-text.ts";
 import { ORIGIN, withMerged } from "./status-edit.ts";
@@ -37,7 +39,7 @@ export function newestChange(element: Element): number {
 /** Adds a result to an lrm_resource. An entry that is overwritten keeps what only an agent could renew, such as its restart digest. */
 export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds, md5Hex }: Recorder): Element {
   const { resource, intervalMs, result, attributes } = ran;
-  const operation = recordedOperation(ran);
+  const operation = isReload(ran.operation) ? recordedReload(history) : ran.operation;
   const callId = lastCallId(history) + 1;
   const key = { action: callId, transition: -1, expectedResult: ran.target, coordinator: FAKE_COORDINATOR };
 
@@ -67,11 +69,6 @@ export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds,
 
 function isMigration(operation: string): boolean {
   return operation === "migrate_to" || operation === "migrate_from";
-}
-
-/** A reload counts as a start, since the new parameters apply from then on. */
-function recordedOperation({ operation }: FakeResult): string {
-  return operation === "reload" || operation === "reload-agent" ? "start" : operation;
 }
 
 function lastCallId(history: Element): number {

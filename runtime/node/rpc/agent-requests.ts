@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { given } from "../../kernel/objects.ts";
+import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
@@ -10,10 +11,17 @@ export { AGENT_REQUEST_FEATURE_LEVEL as LEVEL_OF_AGENT_REQUESTS } from "../../pr
 /** `execute` never rejects. */
 export function serveAgentRequests(rpc: PeerRpc, execute: (request: AgentRequest) => Promise<RequestOutcome>): void {
   rpc.serve("agent", async ({ question: { resource, call, timeoutMs } }) => {
-    const meta =
-      call.verb === "action"
-        ? { action: call.action }
-        : given({ target: call.target, preview: call.isPreview && "true" });
-    return { outcome: await execute({ id: randomUUID(), resource, verb: call.verb, meta, timeoutMs }) };
+    return { outcome: await execute({ id: randomUUID(), resource, ...requestOf(call), timeoutMs }) };
   });
+}
+
+function requestOf(call: PeerAgentRequest["call"]): Pick<AgentRequest, "verb" | "meta"> {
+  switch (call.verb) {
+    case "action":
+      return { verb: "action", meta: { action: call.action } };
+    case "veto":
+      return { verb: "veto", meta: given({ target: call.target, preview: call.isPreview && "true" }) };
+    case "veto-stop":
+      return { verb: "veto", meta: { stopping: call.nodes.join(" ") } };
+  }
 }

@@ -40,6 +40,8 @@ function functionOf(call: AgentCall): {
     case "demote":
       return { path: `promotion.${verb}`, args: [], what: "promoted role" };
     case "veto":
+      if (meta["stopping"] !== undefined)
+        return { path: "promotion.vetoStop", args: [{ nodes: meta["stopping"].split(" ") }], what: verb };
       return { path: "promotion.veto", args: [{ target: meta["target"], isPreview: "preview" in meta }], what: verb };
     case "action":
       return {
@@ -120,14 +122,15 @@ export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutc
   return { outcome: "error", code: "not-configured", reason };
 }
 
-/** Rejects as the agent does. A missing function is `unimplemented`, except for the optional notify and veto. */
+/** Rejects as the agent does. A missing function is `unimplemented`, except for notify, the vetoes, and a reload that only has to take the new values. */
 export async function performVerb(agent: CallableAgent, call: AgentCall): Promise<VerbResult> {
   const { verb } = call;
-  const { name, functions } = agent.manifest;
+  const { name, functions, reloadable } = agent.manifest;
   const { path, args, what } = functionOf(call);
   const isImplemented = functions.includes(path);
-  const isOptional = verb === "notify" ? !isImplemented || args[0] === undefined : verb === "veto" && !isImplemented;
-  if (isOptional) return { outcome: { outcome: "done" } };
+  const isOptional = verb === "notify" || verb === "veto" || (verb === "reload" && reloadable !== undefined);
+  if ((isOptional && !isImplemented) || (verb === "notify" && args[0] === undefined))
+    return { outcome: { outcome: "done" } };
   if (!isImplemented)
     return { outcome: { outcome: "error", code: "unimplemented", reason: `Agent ${name} has no ${what}.` } };
   const response = await agent.invoke(path, args);

@@ -1,6 +1,7 @@
 // Runs the functions of resource agent plugins, and maps their results to executor outcomes.
 
 import { isDeepStrictEqual } from "node:util";
+import { restartParameters } from "../../../sdk/agent-traits.ts";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -80,9 +81,8 @@ function withPermissions(manifest: Manifest, permissions: Invocation["permission
   return isDeepStrictEqual(all, manifest.permissions) ? manifest : { ...manifest, permissions: all };
 }
 
-/** An agent that can reload applies any change without a restart. */
-function withNotes(outcome: AgentOutcome, reloads: boolean): AgentOutcome {
-  return reloads ? { notes: { restart: [] }, ...outcome } : outcome;
+function withNotes(outcome: AgentOutcome, restart: readonly string[] | undefined): AgentOutcome {
+  return restart === undefined ? outcome : { notes: { restart }, ...outcome };
 }
 
 export class PluginAgents {
@@ -109,12 +109,12 @@ export class PluginAgents {
     const { id, type } = call.resource;
     let bound: BoundInstance | undefined;
     let attempt: PluginAttempt;
-    let reloads = false;
+    let restart: readonly string[] | undefined;
 
     try {
       const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type, lifetime);
       lifetime.throwIfOver();
-      reloads = manifest.functions.includes("reload");
+      restart = restartParameters(manifest);
       const refusal = exclusiveRefusal(manifest, call);
       if (refusal !== undefined) return { outcome: refusal };
 
@@ -142,7 +142,7 @@ export class PluginAgents {
 
     return {
       ...attempt,
-      outcome: withNotes(redactOutcome(attempt.outcome, bound?.instance), reloads),
+      outcome: withNotes(redactOutcome(attempt.outcome, bound?.instance), restart),
       isHarmless: (bound?.instance.sideEffects() ?? 0) === 0,
       ...given({ invalidParameters: bound?.problem }),
     };

@@ -16,7 +16,7 @@ function verbsOf({ kind, functions }: Manifest): string[] {
     ...required,
     ...optional.filter((name) => functions.includes(name)),
     ...grouped.flatMap(([group, names]) => (group === "promotion" ? names : [group])),
-    ...(functions.includes("promotion.veto") ? ["veto"] : []),
+    ...["veto", "vetoStop"].filter((name) => functions.includes(`promotion.${name}`)),
   ];
 }
 
@@ -41,6 +41,11 @@ export function describePlugin(found: FoundPlugin): PluginDescription {
     parameters: describeParameters(manifest.parameters),
     permissions: describePermissions(manifest.permissions),
     timeouts: manifest.timeouts,
-    ...given({ cloneMeta: manifest.cloneMeta, exclusive: manifest.exclusive, actions: manifest.actions }),
+    ...given({
+      cloneMeta: manifest.cloneMeta,
+      exclusive: manifest.exclusive,
+      reloadable: manifest.reloadable,
+      actions: manifest.actions,
+    }),
   };
 }

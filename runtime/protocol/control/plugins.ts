@@ -40,6 +40,7 @@ const pluginSchema = Type.Object(
     exclusive: Type.Optional(
       Type.Object({ reason: Type.String(), unless: Type.Optional(Type.Record(Type.String(), texts)) }, closed),
     ),
+    reloadable: Type.Optional(texts),
     actions: Type.Optional(
       Type.Array(
         Type.Object({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) }, closed),

@@ -6,8 +6,13 @@ import { id } from "./kernel.ts";
 
 /** First feature level with actions and vetoes. */
 export const AGENT_REQUEST_FEATURE_LEVEL = 5;
+/** First feature level with the veto of a stop. */
+export const STOP_VETO_FEATURE_LEVEL = 6;
 /** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
+
+/** Remote nodes count too. */
+const MAX_NODES = 4_096;
 
 const closed = { additionalProperties: false } as const;
 
@@ -19,6 +24,13 @@ export const agentRequestSchema = Type.Object(
       Type.Object({ verb: Type.Literal("action"), action: id }, closed),
       Type.Object(
         { verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: Type.Optional(Type.Literal(true)) },
+        closed,
+      ),
+      Type.Object(
+        {
+          verb: Type.Literal("veto-stop"),
+          nodes: Type.Immutable(Type.Array(id, { minItems: 1, maxItems: MAX_NODES })),
+        },
         closed,
       ),
     ]),

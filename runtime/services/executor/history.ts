@@ -6,6 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
 import { isReload } from "../../model/failed-reload.ts";
 import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../model/history/entries.ts";
+import { recordedReload } from "../../model/history/reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
@@ -89,6 +90,16 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
   return attributes;
 }
 
+/** What an outdated start keeps, or keeps absent: the demotion's own restart digest would turn the restart into a reload. */
+const AS_STARTED = [
+  "call-id",
+  "op-digest",
+  "op-force-restart",
+  "op-restart-digest",
+  "op-secure-params",
+  "op-secure-digest",
+];
+
 /**
  * A restart for changed parameters begins with a demote, whose result overwrites the only entry with the old digest. A replan at that moment would forget
  * the restart, so that entry is kept as a start until the next stop or start.
@@ -105,7 +116,7 @@ function withOutdatedStart(
   const last = entries.find((entry) => entry.attributes["id"] === `${operation.resource.id}_last_0`)?.attributes;
   const isOutdated = last !== undefined && last["operation"] !== "demote" && last["op-digest"] !== digest(operation);
   if (!isOutdated || isFailure(result) || isPending(last)) return [...entries];
-  const kept = Object.entries(last).filter(([name]) => name === "call-id" || name.endsWith("-digest"));
+  const kept = AS_STARTED.map((name) => [name, last[name]]);
   const start = { ...Object.fromEntries(kept), operation: "start", operation_key: id };
   const others = entries.filter((entry) => entry.attributes["id"] !== id);
   return [...others, withAttributes(entryOf(id, result, nodeName, digest), start)];
@@ -131,7 +142,7 @@ export function recordResult(
   if (endsRecurring(result.operation)) entries = withOutdatedStart(entries, result, nodeName, digest);
   if (isRecorded(result.operation)) {
     for (const id of entryIds(result)) {
-      const entry = entryOf(id, result, nodeName, digest);
+      const entry = entryOf(id, result, nodeName, digest, previous);
       const at = entries.findIndex((candidate) => candidate.attributes["id"] === id);
       if (at < 0) entries.push(entry);
       else entries[at] = entry;
@@ -197,17 +208,24 @@ export function entryIds(result: OperationResult): string[] {
   return [operation.intervalMs > 0 ? key : `${resource}_last_0`];
 }
 
-/** A successful reload is recorded as a start, since its parameters now apply; a failed one as a monitor. */
-function historyName(result: OperationResult): { readonly task: string; readonly key: string } {
+/** A failed reload is recorded as a monitor, or as a start if its agent has answered. */
+function historyName(result: OperationResult, previous?: Element): { readonly task: string; readonly key: string } {
   const { operation } = result;
   let task = operation.action;
-  if (isReload(task)) task = result.status === "done" ? "start" : "monitor";
+  if (isReload(task))
+    task = result.status !== "done" ? "monitor" : isFailure(result) ? "start" : recordedReload(previous);
   return { task, key: operationKey(operation.resource.id, task, operation.intervalMs) };
 }
 
-function entryOf(id: string, result: OperationResult, nodeName: string, digest: OperationDigest): Element {
+function entryOf(
+  id: string,
+  result: OperationResult,
+  nodeName: string,
+  digest: OperationDigest,
+  previous?: Element,
+): Element {
   const { operation } = result;
-  const { task, key } = historyName(result);
+  const { task, key } = historyName(result, previous);
   const status = statusNumber(result.status);
   const migration = task === "migrate_to" || task === "migrate_from";
   const isAsExpected = result.status === "done" && result.rc === expectedRc(operation) && !isSurvivedReload(result);

@@ -183,9 +183,10 @@ export class Dispatcher {
   *#reload(job: Job): Steps {
     const { call } = job;
     const configured = configuredAs(call);
-    const attempt = yield* this.#invoke(job, configured);
+    const { permissions = {}, ...invoked } = yield* this.#invoke(job, configured);
+    const attempt = withoutUnappliedChange(invoked, call, this.#asStarted(call));
 
-    const { outcome, permissions = {} } = attempt;
+    const { outcome } = attempt;
     if (hasSucceeded(attempt)) this.#records.update(call.resource.id, { ...configured, permissions });
     else if (isNative(call.resource)) this.#recordFailedReload(call, outcome.reason ?? "");
     return attempt;
@@ -382,6 +383,20 @@ function hasFailedToReload({ type, failedReload }: StartRecord, configured: Star
 
 function hasSucceeded({ outcome }: Attempt): boolean {
   return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF_OK);
+}
+
+/** The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it. The refusal leads to a restart. */
+function withoutUnappliedChange(
+  attempt: Attempt,
+  { parameters }: AgentCall,
+  started: StartRecord | undefined,
+): Attempt {
+  if (started === undefined || attempt.outcome.outcome !== "done") return attempt;
+
+  const names = attempt.outcome.notes?.restart?.filter((name) => parameters[name] !== started.parameters[name]) ?? [];
+  if (names.length === 0) return attempt;
+  const reason = `A change of ${names.join(", ")} needs a restart.`;
+  return withOutcome(attempt, { outcome: "error", code: "unimplemented", reason });
 }
 
 /** The probe of a record has no parameters of its own, so its history gets those of the start. */

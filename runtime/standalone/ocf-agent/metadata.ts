@@ -14,14 +14,13 @@ const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   "promotion.promote": ["promote", "demote"],
   "migration.to": ["migrate_to", "migrate_from"],
   notify: ["notify"],
-  reload: ["reload-agent"],
 };
 
 export function metadataText(manifest: Manifest): string {
-  const { name, summary, functions, timeouts } = manifest;
-  const canReload = functions.includes("reload");
+  const { name, summary, functions, timeouts, reloadable } = manifest;
   const about = escapeXml(summary);
   const more = Object.entries(ACTIONS).flatMap(([needed, actions]) => (functions.includes(needed) ? actions : []));
+  if (reloadable !== undefined) more.push("reload-agent");
   const action = (one: string, extra = ""): string =>
     `    <action name="${one}" timeout="${escapeXml(timeouts[one] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
   return `<?xml version="1.0"?>
@@ -32,7 +31,7 @@ ${DOCUMENT_TYPE}
   <shortdesc lang="en">${about}</shortdesc>
   <parameters>
 ${describeParameters(manifest.parameters)
-  .map((parameter) => parameterText(parameter, canReload))
+  .map((parameter) => parameterText(parameter, reloadable?.includes(parameter.name) === true))
   .join("\n")}
   </parameters>
   <actions>
@@ -45,11 +44,11 @@ ${action("monitor", ' interval="10s" depth="0"')}
 
 function parameterText(
   { name, description, type, required, default: preset }: ReturnType<typeof describeParameters>[number],
-  canReload: boolean,
+  isReloadable: boolean,
 ): string {
   const kind = type === "integer" || type === "boolean" ? type : "string";
   const text = escapeXml(description);
-  return `    <parameter name="${escapeXml(name)}" unique="0" required="${required ? "1" : "0"}"${canReload ? ' reloadable="1"' : ""}>
+  return `    <parameter name="${escapeXml(name)}" unique="0" required="${required ? "1" : "0"}"${isReloadable ? ' reloadable="1"' : ""}>
       <longdesc lang="en">${text}</longdesc>
       <shortdesc lang="en">${text}</shortdesc>
       <content type="${kind}"${preset === undefined ? "" : ` default="${escapeXml(preset)}"`}/>

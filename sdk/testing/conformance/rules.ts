@@ -160,8 +160,12 @@ export const AGENT_RULES = {
     why: "Another instance has been promoted in the meantime. A crash skips `demote` and `stop`, so `start` itself must reset the role.",
   },
   "veto-changes-nothing": {
-    law: "`veto` must have no side effects, and must return a reason or undefined.",
+    law: "`veto` and `vetoStop` must have no side effects, and must return a reason or undefined.",
     why: "It is called before anything is decided, also for a plan that is never carried out.",
+  },
+  "reloadable-needs-no-restart": {
+    law: "Without `reload`, a `reloadable` parameter must not affect how the daemon is started, and `stop` must work with its new value.",
+    why: "The service runs on as it was started. It would never get the new value, or could not be stopped any more.",
   },
   "actions-answer": {
     law: "An action must return a message or fail, and `stop` must work after it.",

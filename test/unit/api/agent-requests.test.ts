@@ -22,3 +22,28 @@ test("only a member of this release gets the request, and a timeout is not conse
   assert.deepEqual([codes, requested], [["timeout", "node-too-old", "not-member"], [1]]);
   assert.equal(ROLES["agent-request"], "change");
 });
+
+test("a member that knows only the veto of a switchover is not asked about a stop", async () => {
+  const requested: number[] = [];
+  const members = [6, 5].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
+  const parts: AgentRequestDeps = {
+    host: {
+      standing: { view: { members } },
+      emit: () => {},
+      rpc: { call: async (node: number) => void requested.push(node) },
+    },
+    config: { nodes: [1, 2].map((id) => ({ id, name: `n${id}` })) },
+  };
+  const ask = (node: string) =>
+    handleAgentRequest(parts, {
+      node,
+      who: "ann",
+      resource: "db",
+      call: { verb: "veto-stop", nodes: ["n3"] },
+      timeoutMs: 1,
+    });
+
+  await ask("n1");
+  const outcome = await ask("n2");
+  assert.deepEqual([outcome.outcome === "refused" && outcome.code, requested], ["node-too-old", [1]]);
+});

@@ -127,6 +127,29 @@ for (const [command, setup] of NOT_CONSULTED) {
   });
 }
 
+const STOPS: readonly (readonly [command: string, nodes: readonly string[] | undefined])[] = [
+  ["standby n2", ["n2"]],
+  ["resource ban dbs n3 --no-wait", ["n3"]],
+  ["resource restart db --node n2 --no-wait", ["n2"]],
+  ["stop", ["n1"]],
+  ["standby n2 --force", undefined],
+  ["resource stop dbs", undefined],
+  ["resource restart dbs --no-wait", undefined],
+  ["resource restart db --node n1 --no-wait", undefined],
+  ["resource move dbs n2 --promoted --no-wait", undefined],
+];
+
+for (const [command, nodes] of STOPS) {
+  test(`"${command}" asks an agent with vetoStop about ${nodes ?? "nothing"}`, async (t) => {
+    const { node, asked } = await cluster(t, { verbs: ["vetoStop"] });
+    const { code, out } = await node.run(`${command} --json`);
+    assert.deepEqual(
+      [code, JSON.parse(out).error?.code, asked.map((one) => [one.node, one.call])],
+      nodes === undefined ? [0, undefined, []] : [1, "vetoed", [["n1", { verb: "veto-stop", nodes }]]],
+    );
+  });
+}
+
 /** Each follows a change that was harmless at the time. The flag is the one that the refusal names. */
 const LATER: readonly (readonly [before: string, command: string, flag: string])[] = [
   ["resource move dbs n1 --promoted --no-wait", "resource clear dbs", "--force"],

@@ -4,7 +4,7 @@ import type { Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 
 /** Empty if it is not set, or cannot be read. */
-async function liveSetting(redis: Connection, name: string): Promise<string> {
+export async function liveSetting(redis: Connection, name: string): Promise<string> {
   const { isError, text } = await redis.attempt("CONFIG", "GET", name);
   return isError ? "" : (text.split("\n")[1] ?? "");
 }

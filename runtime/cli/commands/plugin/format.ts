@@ -58,12 +58,17 @@ export function descriptionLines(
       options,
     ),
     ...parameterLines(plugin.parameters, options),
+    ...reloadableLines(plugin.reloadable ?? [], options),
     ...pairLines("Permissions", permissions, options),
     ...pairLines("Timeouts", Object.entries(plugin.timeouts), options),
     ...pairLines("Meta attributes that its clones need", Object.entries(plugin.cloneMeta ?? {}), options),
     ...exclusiveLines(plugin.exclusive, options),
     ...actionLines(plugin.actions ?? [], options),
   ];
+}
+
+function reloadableLines(names: readonly string[], options: RenderOptions): string[] {
+  return names.length === 0 ? [] : ["", ...wrap(`These change without a restart: ${names.join(", ")}.`, "", options)];
 }
 
 function exclusiveLines(exclusive: Plugin["exclusive"], options: RenderOptions): string[] {

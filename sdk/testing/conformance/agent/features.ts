@@ -74,6 +74,45 @@ export const RELOAD_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = 
   },
 };
 
+/** In virtual time. A start may wait in vain for an invented URL. */
+const TRIAL_TIMEOUT_MS = 5_000;
+
+/** Undefined if the parameter is not set, or the kit cannot vary it. */
+function otherValue(schema: unknown, value: unknown): unknown {
+  const choices: unknown = Reflect.get(Object(schema), "enum");
+  if (Array.isArray(choices)) return choices.find((choice) => choice !== value);
+  if (typeof value === "number") return value + 1;
+  if (typeof value === "boolean") return !value;
+  return typeof value === "string" && /[A-Za-z0-9]/.test(value) ? changed(value) : undefined;
+}
+
+export const RELOADABLE_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+  async "reloadable-needs-no-restart"({ enter }) {
+    const rule = "reloadable-needs-no-restart";
+    const { spec, harness } = await enter();
+    const launchWith = async (params: ParameterValues): Promise<CapabilityCall | undefined> => {
+      const { call } = await (await enter()).call("start", { params, isTrial: true, timeoutMs: TRIAL_TIMEOUT_MS });
+      return call.requests.find(({ name }) => name === "daemon.start");
+    };
+    const usual = await launchWith(harness.params);
+
+    for (const name of spec.reloadable ?? []) {
+      const value = otherValue(spec.parameters.properties[name], harness.params[name]);
+      if (value === undefined) continue;
+      const params = { ...harness.params, [name]: value };
+
+      const launch = await launchWith(params);
+      if (usual !== undefined && launch !== undefined && textOf([launch]) !== textOf([usual]))
+        throw new Violation(rule, `\`start\` passes ${name} to the daemon`, { trace: launch.trace });
+
+      const agent = await enter();
+      await agent.start();
+      await agent.call("stop", { params, isTrial: true });
+      await agent.expectState(rule, "stopped", `after \`stop\` with another ${name}`);
+    }
+  },
+};
+
 export const MIGRATION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async migrates({ enter }) {
     const agent = await enter();

@@ -1,6 +1,7 @@
-// Scenarios for operator requests: switchover vetoes and actions.
+// Scenarios for operator requests: vetoes and actions.
 
 import { Violation } from "../finding.ts";
+import type { KitContext } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
 import type { AgentRule, Scenario } from "./setup.ts";
 
@@ -21,24 +22,32 @@ function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<strin
   return new Map(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part)]));
 }
 
+async function expectHarmless(
+  agent: AgentHarness,
+  name: "veto" | "vetoStop",
+  invoke: (ctx: KitContext) => unknown,
+): Promise<void> {
+  const work = agent.spec.promotion?.[name];
+  if (work === undefined) return;
+
+  const before = snapshot(agent);
+  const { outcome } = await agent.harness.call(name, work, invoke);
+  const [changed] = [...snapshot(agent)].find(([part, text]) => before.get(part) !== text) ?? [];
+  if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, { work });
+  if (outcome.answer !== undefined && !isSentence(outcome.answer))
+    throw new Violation("veto-changes-nothing", `\`${name}\` answered ${JSON.stringify(outcome.answer)}`, { work });
+}
+
 export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "veto-changes-nothing"({ enter }) {
     const agent = await enter();
     const { promotion } = agent.spec;
-    const work = promotion?.veto;
-    if (work === undefined) return;
     await agent.start();
     await agent.expectSuccess("promote-works", "promote");
-    for (const target of ["node2", undefined]) {
-      const before = snapshot(agent);
-      const { outcome } = await agent.harness.call("veto", work, (ctx) =>
-        promotion?.veto?.(ctx, { target, isPreview: true }),
-      );
-      const [changed] = [...snapshot(agent)].find(([name, part]) => before.get(name) !== part) ?? [];
-      if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`veto\` changed ${changed}`, { work });
-      if (outcome.answer !== undefined && !isSentence(outcome.answer))
-        throw new Violation("veto-changes-nothing", `\`veto\` answered ${JSON.stringify(outcome.answer)}`, { work });
-    }
+
+    for (const target of ["node2", undefined])
+      await expectHarmless(agent, "veto", (ctx) => promotion?.veto?.(ctx, { target, isPreview: true }));
+    await expectHarmless(agent, "vetoStop", (ctx) => promotion?.vetoStop?.(ctx, { nodes: ["node2"] }));
     await agent.expectState("veto-changes-nothing", "promoted", "after `veto`");
   },
 };

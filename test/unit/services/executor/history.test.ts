@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
+import { childNamed, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
+import { RESTART_REQUESTED } from "../../../../runtime/model/edits/restart.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { isFailure, recordResult, withNotes } from "../../../../runtime/services/executor/history.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
@@ -58,4 +59,17 @@ test("a degraded service has not failed, and the reason is in the history", () =
     assert.deepEqual([entry["rc-code"], entry["exit-reason"]], [`${rc}`, "half full"]);
   }
   assert.equal(isFailure(result("monitor", 5000, 190, 8)), true);
+});
+
+test("the demotion that begins a requested restart does not turn it into a reload", () => {
+  const promoted = recordResult(undefined, result("promote", 0, 0, 0), "n1", digest);
+  const request = { "op-digest": RESTART_REQUESTED, "op-restart-digest": undefined };
+  const asked = withChildren(
+    promoted,
+    promoted.children.map((entry) => withAttributes(entry, request)),
+  );
+
+  const demoted = recordResult(asked, result("demote", 0, 0, 0), "n1", digest);
+  const start = childNamed(demoted, "lrm_rsc_op", "env_start_0")?.attributes ?? {};
+  assert.deepEqual([start["op-digest"], start["op-restart-digest"]], [RESTART_REQUESTED, undefined]);
 });

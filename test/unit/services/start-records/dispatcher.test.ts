@@ -105,3 +105,19 @@ for (const provider of ["systole", "lab"]) {
     });
   });
 }
+
+it("a plugin's reload replaces the record, unless a changed parameter needs a restart by now", () => {
+  for (const [restart, outcome, port] of [
+    [[], "done", "2"],
+    [["port"], "error", "1"],
+  ] as const) {
+    const machine = new Machine();
+    const resource = { id: "db", class: "ocf", provider: "systole", type: "db" };
+    const call = { id: 1, resource, meta: {}, timeoutMs: 1, intervalMs: 0 };
+    machine.call({ ...call, verb: "start", parameters: { port: "1" } });
+
+    machine.override = () => ({ outcome: { outcome: "done", notes: { restart } } });
+    assert.equal(machine.call({ ...call, verb: "reload", parameters: { port: "2" } }).outcome, outcome);
+    assert.deepEqual(machine.records.of("db")?.parameters, { port });
+  }
+});
