@@ -26,6 +26,7 @@ import { hasWrittenControl } from "./shared/postgresql/server.ts";
 import { Unavailable } from "./shared/postgresql/session.ts";
 import { monitorFollower } from "./shared/postgresql/standby.ts";
 import { bringUp } from "./shared/postgresql/startup.ts";
+import { vetoStop } from "./shared/postgresql/stop-veto.ts";
 import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";
 import { releaseSenders, vetoSwitchover } from "./shared/postgresql/switchover.ts";
 import { follow } from "./shared/postgresql/upstream.ts";
@@ -165,6 +166,7 @@ export default defineResourceAgent({
   summary: "PostgreSQL with one primary and standbys",
   parameters,
   permissions,
+  reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
   monitor,
@@ -202,6 +204,7 @@ export default defineResourceAgent({
       await bringUp(ctx, !successor || successor === ctx.node);
     },
     veto: vetoSwitchover,
+    vetoStop,
   },
   notify,
   actions: {
