@@ -174,6 +174,7 @@ export default defineResourceAgent({
     if (active === "failed") return { failed: await unitOf(ctx).describeFailure(shown), final: true };
     return { failed: `systemd says that ${unit} is ${active} (${detail})` };
   },
+  watch: async ({ params: { unit } }) => [{ unit }],
   async start(ctx) {
     const { params, run, sleep } = ctx;
     const { unit } = params;

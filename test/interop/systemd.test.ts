@@ -55,7 +55,8 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
   const { cluster, witness } = await begin(
     t,
     (node) => ({ "db.service": service(node), "app@.service": service(node) }),
-    `<group id="shop">${unit("db")}${agent("app", "app@one.service")}</group>`,
+    // Only an event can trigger a monitor.
+    `<group id="shop">${unit("db")}${agent("app", "app@one.service")}</group>`.replaceAll('"5s"', '"1h"'),
     `<rsc_location id="first" rsc="shop" node="n1" score="50"/>`,
   );
   const [one, two] = cluster.nodes;

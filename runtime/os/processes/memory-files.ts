@@ -34,12 +34,13 @@ interface Read {
 /** The processes on which a thread hangs. */
 const hung = new Set<number>();
 let reader: Reader | undefined;
+let isKept = false;
 
 class Reader {
   readonly #worker = new Worker(READER, { eval: true, execArgv: [], env: {} });
   /** The thread works on the first. */
   readonly #pending: Read[] = [];
-  readonly #idleTimer = setTimeout(() => this.#pending.length > 0 || this.#retire(), IDLE_MS).unref();
+  readonly #idleTimer = setTimeout(() => isKept || this.#pending.length > 0 || this.#retire(), IDLE_MS).unref();
   readonly #checkTimer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
   #thread: number | undefined;
   #blockedChecks = 0;
@@ -109,6 +110,12 @@ function submit(read: Read): void {
   } catch {
     readHere(read);
   }
+}
+
+/** Starts the thread and keeps it, for a caller that cannot wait for its start, such as a fence. */
+export function keepMemoryReader(): void {
+  if (!isKept) void readMemoryFile(process.pid, "cmdline");
+  isKept = true;
 }
 
 /** Empty if the process is gone, hangs, is loading a program, or belongs to another user. `thread`: for a process whose main thread has exited. */

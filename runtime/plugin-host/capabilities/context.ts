@@ -21,6 +21,7 @@ import type {
 } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
+import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { ClusterView, PluginHostOptions } from "../types.ts";
@@ -228,6 +229,8 @@ function withSignal(options: DaemonStop, log: Log): DaemonStop {
 
 /** `ctx.processes`. Only processes that this call has found by a granted marker can be killed. */
 function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Processes {
+  keepMemoryReader();
+
   const shown = new Set<string>();
   const key = ({ pid, startTicks, bootId: boot }: ProcessIdentity): string => `${pid} ${startTicks} ${boot}`;
   return {
