@@ -2,20 +2,34 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createFakeWorld, type FakeWorld, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
+import {
+  createFakeWorld,
+  type FakeWorld,
+  type ScriptedRun,
+  type TruthfulService,
+  testResourceAgent,
+} from "systole/sdk/testing";
 import agent from "./example-service.ts";
 
 const parameters = { socket: "/run/cache.sock", program: "redis-server", arguments: ["--maxmemory", "64mb"] };
 
 /** A fake world with redis-cli. The daemon needs no script. */
-function machine(): FakeWorld {
+function machine(): TruthfulService {
+  let refusal: string | undefined;
   const redisCli: ScriptedRun = (args) => {
     if (args[0] === "--version") return {};
     if (world.daemon() === undefined) return { code: 1, stderr: "Could not connect to Redis: Connection refused\n" };
+    if (refusal !== undefined) return { stdout: refusal };
     return { stdout: args.at(-1) === "PING" ? "PONG\n" : "0\n" };
   };
-  const world = createFakeWorld({ commands: { "redis-cli": redisCli } });
-  return world;
+  const world: FakeWorld = createFakeWorld({ commands: { "redis-cli": redisCli } });
+  return {
+    world,
+    state: () => (world.daemon() === undefined ? "stopped" : "running"),
+    busy(how) {
+      refusal = how === "login" ? "NOAUTH Authentication required.\n" : "ERR max number of clients reached\n";
+    },
+  };
 }
 
 testResourceAgent(agent, { parameters, world: machine });

@@ -23,11 +23,13 @@ function machine(options: FakeWorldOptions = {}): TruthfulService {
   // Both refer to a process, so they reset when it exits.
   let primary: unknown;
   let hung: unknown;
+  let refusal: string | undefined;
   const state = () => (world.daemon() === undefined ? "stopped" : world.daemon() === primary ? "promoted" : "running");
   const redisCli: ScriptedRun = (args) => {
-    const [command, host] = args.slice(3);
+    const [command, host] = args.slice(args.indexOf("-s") + 2);
     if (state() === "stopped") return { code: 1, stderr: "Could not connect to Redis" };
     if (world.daemon() === hung) return { code: 1, stderr: "Timed out" };
+    if (refusal !== undefined) return { stdout: refusal };
     if (command === "INFO")
       return { stdout: state() === "promoted" ? "role:master\r\n" : "role:slave\r\nmaster_link_status:down\r\n" };
     primary = host === "NO" ? world.daemon() : undefined;
@@ -37,7 +39,11 @@ function machine(options: FakeWorldOptions = {}): TruthfulService {
   const hang = () => {
     hung = world.daemon();
   };
-  return { world, state, hang, kill: () => world.endDaemon("killed by SIGKILL") };
+  const busy = (how: string) => {
+    refusal = how === "login" ? "NOAUTH Authentication required.\n" : "ERR max number of clients reached\n";
+  };
+  // The kit itself delays the stop of a daemon that saves.
+  return { world, state, hang, busy, save: () => {}, kill: () => world.endDaemon("killed by SIGKILL") };
 }
 
 testResourceAgent(agent, { parameters, world: machine });

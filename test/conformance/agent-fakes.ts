@@ -1,7 +1,7 @@
 // In-memory fakes of the programs that agents run.
 
 import type { RunResult } from "systole/sdk";
-import type { ScriptedRun } from "systole/sdk/testing";
+import { createFakeWorld, type FakeWorldOptions, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
 
 /** A `ping` that gets replies from these hosts. */
 export function reachable(...hosts: readonly string[]): Readonly<Record<string, ScriptedRun>> {
@@ -22,6 +22,23 @@ export function fakeSystemctl(active = "inactive", file = "disabled") {
         };
       states.set(unit, verb === "start" ? "active" : state === "failed" && verb === "stop" ? "failed" : "inactive");
       return {};
+    },
+  };
+}
+
+/** A daemon with a health page, which the kit can make busy. `respond`: the page of the healthy server. */
+export function httpService(
+  url: string,
+  options: FakeWorldOptions = {},
+  respond = () => ({ text: "ready" }),
+): TruthfulService {
+  let status: number | undefined;
+  const world = createFakeWorld({ ...options, urls: { [url]: () => (status === undefined ? respond() : { status }) } });
+  return {
+    world,
+    state: () => (world.daemon() === undefined ? "stopped" : "running"),
+    busy(how) {
+      status = how === "login" ? 401 : 429;
     },
   };
 }

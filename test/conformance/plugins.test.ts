@@ -46,11 +46,11 @@ import redfish from "../../plugins/fence/redfish.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
-import { fakeSystemctl, reachable } from "./agent-fakes.ts";
+import { fakeSystemctl, httpService, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
 import { postgresWorld } from "./postgresql-fake.ts";
-import { redisWorld } from "./redis-fake.ts";
+import { redisService } from "./redis-fake.ts";
 
 testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
 
@@ -78,7 +78,7 @@ testResourceAgent(processAgent, {
       if (questions < 4) throw new Error("ECONNREFUSED");
       return { text: "ready" };
     };
-    return createFakeWorld({ urls: { [READY_URL]: answer } });
+    return { ...httpService(READY_URL, {}, answer), save() {} };
   },
 });
 
@@ -86,7 +86,7 @@ testResourceAgent(stateful);
 
 testResourceAgent(httpCheck, {
   parameters: { url: READY_URL, text: "ready" },
-  world: () => createFakeWorld({ urls: { [READY_URL]: () => ({ text: "all is ready" }) } }),
+  world: () => httpService(READY_URL),
 });
 
 testResourceAgent(ping, {
@@ -94,10 +94,14 @@ testResourceAgent(ping, {
   world: () => createFakeWorld({ commands: reachable("192.0.2.1") }),
 });
 
-testResourceAgent(nginx, { world: () => createFakeWorld({ commands: { nginx: () => ({}) } }) });
-testResourceAgent(haproxy, { world: () => createFakeWorld({ commands: { haproxy: () => ({}) } }) });
+const webServer = (program: string) => ({
+  parameters: { url: READY_URL },
+  world: () => httpService(READY_URL, { commands: { [program]: () => ({}) } }),
+});
+testResourceAgent(nginx, webServer("nginx"));
+testResourceAgent(haproxy, webServer("haproxy"));
 
-testResourceAgent(redis, { world: () => redisWorld().world });
+testResourceAgent(redis, { world: redisService });
 
 testResourceAgent(postgresql, {
   parameters: { dataDirectory: "/data", binaries: "/bin" },

@@ -1,7 +1,7 @@
 // A Redis server in memory.
 
 import { AgentError } from "systole/sdk";
-import { createFakeWorld, type FakeWorld, type FakeWorldOptions } from "systole/sdk/testing";
+import { createFakeWorld, type FakeWorld, type FakeWorldOptions, type TruthfulService } from "systole/sdk/testing";
 
 export interface FakeRedis {
   /** Host and port; undefined for a primary. */
@@ -91,7 +91,7 @@ function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): st
 /** A node whose server responds while the daemon runs. A new process keeps the data that the test has set. */
 export function redisWorld(options: FakeWorldOptions = {}): { readonly world: FakeWorld; readonly redis: FakeRedis } {
   const redis: FakeRedis = {
-    upstream: undefined,
+    upstream: "127.0.0.1 1",
     isStreaming: false,
     silenceSeconds: 0,
     isLoading: false,
@@ -121,4 +121,17 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
   };
   const world = createFakeWorld({ ...options, streams: { "127.0.0.1:6379": serve } });
   return { world, redis };
+}
+
+/** The same for the conformance kit. */
+export function redisService(): TruthfulService {
+  const { world, redis } = redisWorld();
+  return {
+    world,
+    state: () => (world.daemon() === undefined ? "stopped" : redis.upstream === undefined ? "promoted" : "running"),
+    busy(how) {
+      redis.refusal = how === "login" ? "NOAUTH Authentication required." : "ERR max number of clients reached";
+    },
+    save() {},
+  };
 }

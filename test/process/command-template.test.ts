@@ -13,6 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -46,20 +47,22 @@ function deployment(t: TestContext) {
   });
   const instance = (resource: string, program = path("current/server")) => {
     const socket = path(`${resource}.sock`);
-    const options = ["--resource", resource, "--state", path("state"), "--timeout", "2min"];
-    const command = (verb: string) => [
+    const options = ["--resource", resource, "--state", path("state")];
+    const command = (verb: string, timeout = "2min") => [
       PROGRAM,
       "agent",
       "run",
       verb,
       AGENT,
       ...options,
+      "--timeout",
+      timeout,
       "--params",
       `program=${program}`,
       `socket=${socket}`,
     ];
-    const expect = (verb: string, exitCode: number): void => {
-      const { status, stdout, stderr } = spawnSync(process.execPath, command(verb), { encoding: "utf8" });
+    const expect = (verb: string, exitCode: number, timeout?: string): void => {
+      const { status, stdout, stderr } = spawnSync(process.execPath, command(verb, timeout), { encoding: "utf8" });
       assert.equal(status, exitCode, `${verb}: ${stdout}${stderr}`);
     };
     const pid = (): number => {
@@ -115,9 +118,21 @@ test("a server that neither responds nor obeys SIGTERM has failed, and is killed
   const one = instance("one", path("script"));
   const pids = [one.start(), Number(readFileSync(path("script.pid"), "utf8"))];
   process.kill(one.pid(), "SIGSTOP");
-  one.expect("monitor", FAILED);
+  // The check waits for most of the timeout.
+  one.expect("monitor", FAILED, "10s");
   one.expect("stop", OK);
   assert.deepEqual(pids.filter(isAlive), []);
+});
+
+test("a server that is out of connections keeps running", { skip }, async (t) => {
+  const { path, instance } = deployment(t);
+  const one = instance("one");
+  one.start();
+  const client = connect(path("one.sock"));
+  t.after(() => client.destroy());
+  client.write("CONFIG SET maxclients 1\r\n");
+  await once(client, "data");
+  one.expect("monitor", OK);
 });
 
 /** Runs a command, adopts its orphans (PR_SET_CHILD_SUBREAPER), and reaps none of them until stdin is closed. */

@@ -12,6 +12,8 @@ export type Tampering =
   | { readonly reply: Reply }
   /** `request`: rewrites the outgoing arguments, URL and body. */
   | { readonly rewrite: (reply: Reply) => Reply; readonly request?: (text: string) => string }
+  /** Replies after this much virtual time, unless the plugin's own timeout comes first. */
+  | { readonly delayMs: number }
   /** Never replies. Only the plugin's own timeout ends the wait. */
   | "hang";
 
@@ -50,6 +52,10 @@ function substitute({ tampering }: Exchange): Reply | undefined {
   return typeof tampering === "object" && "reply" in tampering ? tampering.reply : undefined;
 }
 
+function delayOf({ tampering }: Exchange): number | undefined {
+  return typeof tampering === "object" && "delayMs" in tampering ? tampering.delayMs : undefined;
+}
+
 /** Records the reply as the plugin receives it. */
 function deliver({ call, tampering }: Exchange, reply: Reply): Reply {
   call.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
@@ -80,10 +86,15 @@ function readerOf(content: () => Promise<Uint8Array>): ByteReader {
   };
 }
 
+function statedTimeoutMs(call: CapabilityCall): number | undefined {
+  const [, seconds] = SECONDS.exec(argvOf(call).join(" ")) ?? [];
+  return seconds === undefined ? undefined : Number(seconds) * 1_000;
+}
+
 function commandTimeoutMs(call: CapabilityCall): number {
+  const statedMs = statedTimeoutMs(call);
+  if (statedMs !== undefined) return statedMs;
   const words = argvOf(call);
-  const [, seconds] = SECONDS.exec(words.join(" ")) ?? [];
-  if (seconds !== undefined) return Number(seconds) * 1_000;
   const hasTimeout = [...words, ...Object.keys(Object(optionOf(call, "env")))].some((word) => TIMEOUT_WORD.test(word));
   return hasTimeout ? COMMAND_TIMEOUT_MS : Number.POSITIVE_INFINITY;
 }
@@ -93,9 +104,21 @@ async function hungCommand({ call, wait }: Exchange): Promise<Reply> {
   return TIMED_OUT;
 }
 
+/** Waits for a delayed command. Resolves with a reply if it times out meanwhile. */
+async function slowCommand(exchange: Exchange): Promise<Reply | undefined> {
+  const delayMs = delayOf(exchange);
+  if (delayMs === undefined) return undefined;
+  const timeoutMs = statedTimeoutMs(exchange.call) ?? Number.POSITIVE_INFINITY;
+  await exchange.wait(Math.min(delayMs, timeoutMs));
+  return timeoutMs < delayMs ? TIMED_OUT : undefined;
+}
+
 async function run(exchange: Exchange): Promise<RunResult> {
   const [program, args = [], options] = exchange.call.args;
-  let reply = exchange.tampering === "hang" ? await hungCommand(exchange) : substitute(exchange);
+  let reply =
+    exchange.tampering === "hang"
+      ? await hungCommand(exchange)
+      : (substitute(exchange) ?? (await slowCommand(exchange)));
   if (reply === undefined) {
     const result = await exchange.send([program, args, { ...Object(options), allowFailure: true }]);
     if (!isRunResult(result)) throw new Error("`run` of the world has no result.");
@@ -133,6 +156,10 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
     kill = (signal) => resolve({ reply: { code: -1, text: "" }, signal });
   });
   const complete = async (): Promise<Completion> => {
+    if (delayOf(exchange) !== undefined) {
+      const early = await Promise.race([killed, slowCommand(exchange).then((late) => late && { reply: late })]);
+      if (early !== undefined) return early;
+    }
     if (real !== undefined) return await completionOf(real);
     if (reply !== undefined) return { reply };
     return await Promise.race([killed, hungCommand(exchange).then((timedOut) => ({ reply: timedOut }))]);
@@ -176,8 +203,14 @@ async function hungRequest({ call, wait }: Exchange): Promise<never> {
   throw new AgentError("generic", `${call.args[0]} did not answer in time.`, { systemCode: "ETIMEDOUT" });
 }
 
-async function fetchText(exchange: Exchange): Promise<FetchResult> {
+async function untilServed(exchange: Exchange): Promise<void> {
+  const delayMs = delayOf(exchange);
   if (exchange.tampering === "hang") await hungRequest(exchange);
+  if (delayMs !== undefined) await Promise.race([hungRequest(exchange), exchange.wait(delayMs)]);
+}
+
+async function fetchText(exchange: Exchange): Promise<FetchResult> {
+  await untilServed(exchange);
   const sent = substitute(exchange) === undefined ? await exchange.send(exchange.call.args) : undefined;
   const real = isFetchResult(sent) ? sent : { status: 200, headers: {}, text: "" };
   const { code, text } = deliver(exchange, substitute(exchange) ?? { code: real.status, text: real.text });
@@ -193,7 +226,7 @@ async function* recorded(call: CapabilityCall, body: AsyncIterable<Uint8Array>):
 
 async function request(exchange: Exchange): Promise<HttpResponse> {
   const { call } = exchange;
-  if (exchange.tampering === "hang") await hungRequest(exchange);
+  await untilServed(exchange);
   const [url, options] = call.args;
   const body = optionOf(call, "body");
   const args = isIterable(body) ? [url, { ...Object(options), body: recorded(call, body) }] : call.args;
@@ -232,6 +265,8 @@ async function connect(exchange: Exchange): Promise<unknown> {
     async read(): Promise<Uint8Array | undefined> {
       if (tampering === "hang")
         return await Promise.race([closed, wait(Number.POSITIVE_INFINITY)]).then(() => undefined);
+      const delayMs = call.reply === undefined ? delayOf(exchange) : undefined;
+      if (delayMs !== undefined) await Promise.race([closed, wait(delayMs)]);
       const chunk = await real.read();
       if (chunk === undefined) return undefined;
       const before = call.reply?.text ?? "";

@@ -38,6 +38,8 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "remembers-nothing-wrong": ["sees-its-death"],
   "ends-in-time": ["stop-leaves-nothing"],
   "stops-a-hung-service": ["stop-leaves-nothing", "ends-in-time"],
+  "busy-is-not-failed": ["ends-in-time", "promote-works"],
+  "lets-it-save": ["stop-leaves-nothing", "ends-in-time"],
   "stops-no-other": ["stopped-at-first", "stop-leaves-nothing"],
   "matches-whole-names": ["stopped-at-first", "stops-no-other", "switches-off", "switches-no-other"],
   "probes-without-software": ["stopped-at-first"],

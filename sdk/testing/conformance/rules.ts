@@ -131,6 +131,18 @@ export const AGENT_RULES = {
     law: "`stop` must terminate a hung service, by force and within its timeout.",
     why: "A hung service is the usual reason for a stop. If the stop fails, the node is fenced. Give the graceful request a timeout, then kill.",
   },
+  "busy-is-not-failed": {
+    law: "`monitor` must not fail a service that refuses its login, is out of connections or answers slowly.",
+    why: "The service still serves its clients, and a restart would interrupt them and cure nothing. Return its role with `degraded`, and let a check take most of `remainingMs()`.",
+  },
+  "frozen-is-failed": {
+    law: "`monitor` must fail a service that never answers.",
+    why: "A live process is not enough: the cluster would never recover a frozen service.",
+  },
+  "lets-it-save": {
+    law: "`stop` must not kill a service that is saving its data, while the stop's timeout allows.",
+    why: "The data would be lost in a planned stop. Call `daemon.stop` without `graceMs`, or derive the limit from `remainingMs()`.",
+  },
   "stops-no-other": {
     law: "`stop` must leave other instances on the same machine running.",
     why: "Several resources can use one agent. Stopping or moving one of them would take the others down.",

@@ -15,6 +15,10 @@ export interface TruthfulService {
   readonly kill?: () => void;
   /** Makes the service hang: it ignores graceful requests until it is killed. A no-op for a resource that cannot hang, such as an address. */
   readonly hang?: () => void;
+  /** Makes the running service refuse the agent's login, or its connection, while it serves its clients. With it, the kit also delays and withholds its answers. */
+  readonly busy?: (how: "login" | "connections") => void;
+  /** Makes the next graceful stop take this long by `world.nowMs()`, because the service saves its data. A no-op for a daemon, which the kit delays itself. */
+  readonly save?: (durationMs: number) => void;
 }
 
 /** The setup of the conformance kit for a resource agent. */

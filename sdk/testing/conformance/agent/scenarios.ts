@@ -4,6 +4,7 @@ import { formatCall } from "../capability-call.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
 import { formatState } from "./harness.ts";
+import { HEALTH_SCENARIOS } from "./health.ts";
 import { PROBE_SCENARIOS, refusalsFor } from "./probes.ts";
 import { type AgentRule, OPERATIONS, operationsOf, prepareFor, type Scenario } from "./setup.ts";
 import { SIBLING_SCENARIOS } from "./siblings.ts";
@@ -306,6 +307,7 @@ export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...FAULTS,
   ...PROBE_SCENARIOS,
   ...TIMEOUT_SCENARIOS,
+  ...HEALTH_SCENARIOS,
   ...SIBLING_SCENARIOS,
 };
 

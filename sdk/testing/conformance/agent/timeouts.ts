@@ -39,7 +39,7 @@ interface Baseline {
   readonly stop: readonly CapabilityCall[];
 }
 
-function keyOf(request: CapabilityCall): string {
+export function keyOf(request: CapabilityCall): string {
   return serverOf(request) ?? argvOf(request).join(" ");
 }
 
@@ -63,7 +63,7 @@ async function replay({ harness }: AgentHarness, request: CapabilityCall): Promi
 }
 
 /** Whether the call finds no server in a world where the service never ran. */
-async function needsService(context: ScenarioContext, request: CapabilityCall): Promise<boolean> {
+export async function needsService(context: ScenarioContext, request: CapabilityCall): Promise<boolean> {
   const errorText = await replay(await context.enter(), request);
   if (errorText === undefined || NO_CONNECTION.test(errorText)) return errorText !== undefined;
   if (channelOf(request) === "command" || NO_OBJECT.test(errorText)) return false;
@@ -71,7 +71,7 @@ async function needsService(context: ScenarioContext, request: CapabilityCall): 
 }
 
 /** How long a container engine waits before it kills a hung container; undefined for other calls. */
-function engineGraceMs(request: CapabilityCall): number | undefined {
+export function engineGraceMs(request: CapabilityCall): number | undefined {
   const line = argvOf(request).join(" ");
   if (!/^(docker|podman|nerdctl)$/.test(programOf(request)) || !/^\S+ (container )?stop /.test(line)) return undefined;
   const seconds = Number(/ (?:-t|--time|--timeout)[ =]?(-?\d+)\b/.exec(line)?.[1] ?? ENGINE_GRACE_SECONDS);
@@ -141,7 +141,7 @@ async function stopHung(
 }
 
 /** Completes "`stop` ..."; undefined if the service stopped in time. As in a cluster, a failed `stop` is then accepted. */
-async function failureOf(agent: AgentHarness, result: CallResult): Promise<string | undefined> {
+export async function failureOf(agent: AgentHarness, result: CallResult): Promise<string | undefined> {
   if (result.call.timedOut) return formatTimeout(result, agent.spec.timeouts?.stop);
   const seen = await agent.monitor();
   const state = agent.harness.world.daemon() === undefined ? (agent.truth?.state() ?? seen) : "running";

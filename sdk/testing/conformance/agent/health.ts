@@ -1,0 +1,152 @@
+// Scenarios for a service that is alive but not well: busy, frozen, or slow to stop because it saves its data.
+//
+// Only the author knows what these states look like, so each scenario needs a hook of the fake world.
+
+import { argvOf, type CapabilityCall, channelOf, formatCall, optionOf, serverOf } from "../capability-call.ts";
+import { NotChecked, Violation } from "../finding.ts";
+import type { Fault, FaultInjector } from "../recorded-context.ts";
+import { timeoutMsOf } from "../timeouts.ts";
+import { type AgentHarness, formatState } from "./harness.ts";
+import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { engineGraceMs, failureOf, keyOf, needsService } from "./timeouts.ts";
+
+/** The timeout of an operation that declares none. */
+const USUAL_TIMEOUT = "20s";
+/** A slow service answers after this share of the monitor's timeout. */
+const SLOW_SHARE = 0.5;
+/** A save takes this share of the stop's timeout. The host kills a daemon at 80%. */
+const SAVE_SHARE = 0.75;
+/** An agent may wait for several monitors before it decides. */
+const MONITORS = 5;
+const SIGKILL = /^-9$|^(-|--signal=)?(SIG)?KILL$/;
+
+const BUSY = {
+  login: "refused the agent's login",
+  connections: "was out of connections",
+  slow: "took half of the monitor's timeout to answer",
+} as const;
+
+/** The requests of `monitor` that the service itself answers, by `keyOf`. */
+async function healthChecks(context: ScenarioContext, agent: AgentHarness): Promise<ReadonlySet<string>> {
+  const keys = new Set<string>();
+  for (const request of (await agent.call("monitor")).call.requests) {
+    const isCommand = channelOf(request) === "command";
+    if (serverOf(request) !== undefined || (isCommand && (await needsService(context, request))))
+      keys.add(keyOf(request));
+  }
+  return keys;
+}
+
+function monitorTimeoutMs({ spec }: AgentHarness): number {
+  return timeoutMsOf(spec.timeouts?.monitor ?? USUAL_TIMEOUT);
+}
+
+/** Delays the first health check of one call. */
+function delayOnce(checks: ReadonlySet<string>, delayMs: number): FaultInjector {
+  let isDelayed = false;
+  return (_at, request) => {
+    if (isDelayed || !checks.has(keyOf(request))) return undefined;
+    isDelayed = true;
+    return { delayMs };
+  };
+}
+
+async function expectRole(
+  agent: AgentHarness,
+  role: "running" | "promoted",
+  how: keyof typeof BUSY,
+  checks: ReadonlySet<string>,
+): Promise<void> {
+  const timeoutMs = monitorTimeoutMs(agent);
+  if (how !== "slow") agent.truth?.busy?.(how);
+
+  for (let round = 0; round < MONITORS; round += 1) {
+    const fault = delayOnce(how === "slow" ? checks : new Set(), timeoutMs * SLOW_SHARE);
+    const seen = await agent.monitor({ timeoutMs, fault });
+    if (seen === role) continue;
+    const what = `\`monitor\` answered ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
+    throw new Violation("busy-is-not-failed", what, { work: agent.spec.monitor });
+  }
+}
+
+/** How long a request lets the service live; undefined if it is not one that kills. */
+function timeToKillMs(request: CapabilityCall): number | undefined {
+  if (request.name === "processes.kill" || argvOf(request).some((word) => SIGKILL.test(word))) return 0;
+  if (request.name !== "daemon.stop") return engineGraceMs(request);
+  if (optionOf(request, "signal") === "SIGKILL") return 0;
+  // Without a grace period, the host waits for the save.
+  return Number(optionOf(request, "graceMs") ?? Number.POSITIVE_INFINITY);
+}
+
+export const HEALTH_SCENARIOS = {
+  async "busy-is-not-failed"(context) {
+    const first = await prepareFor(context, "stop");
+    const checks = await healthChecks(context, first);
+    if (first.truth?.busy === undefined) {
+      if (checks.size === 0) return;
+      throw new NotChecked(
+        "Return `{ world, state, busy }` from `world`, with a `busy` after which the service refuses the agent's login or connection.",
+      );
+    }
+
+    for (const how of ["login", "connections", "slow"] as const) {
+      await expectRole(await prepareFor(context, "stop"), "running", how, checks);
+      if (first.spec.promotion !== undefined)
+        await expectRole(await prepareFor(context, "demote"), "promoted", how, checks);
+    }
+  },
+
+  async "frozen-is-failed"(context) {
+    const agent = await prepareFor(context, "stop");
+    if (agent.truth?.busy === undefined) return;
+    const checks = await healthChecks(context, agent);
+    if (checks.size === 0) return;
+
+    const fault: FaultInjector = (_at, request) => (checks.has(keyOf(request)) ? "hang" : undefined);
+    agent.truth.hang?.();
+    for (let round = 0; round < MONITORS; round += 1) {
+      const seen = await agent.monitor({ timeoutMs: monitorTimeoutMs(agent), fault });
+      if (typeof seen === "object") return;
+    }
+    throw new Violation(
+      "frozen-is-failed",
+      `${MONITORS} monitors in a row did not fail when the service never answered`,
+      {
+        work: agent.spec.monitor,
+      },
+    );
+  },
+
+  async "lets-it-save"(context) {
+    const agent = await prepareFor(context, "stop");
+    const { spec, truth } = agent;
+    if (truth?.save === undefined) {
+      // A service with a primary has data, so a timer of its own is suspect.
+      const requests = spec.promotion === undefined ? [] : (await agent.call("stop")).call.requests;
+      if (!requests.some((request) => Number.isFinite(timeToKillMs(request)))) return;
+      throw new NotChecked(
+        "If the service saves data when it stops, return `{ world, state, save }` from `world`. For a daemon, `save` does nothing.",
+      );
+    }
+
+    const timeoutMs = timeoutMsOf(spec.timeouts?.stop ?? USUAL_TIMEOUT);
+    const saveMs = timeoutMs * SAVE_SHARE;
+    let killer: CapabilityCall | undefined;
+    const fault = (_at: number, request: CapabilityCall, remainingMs: number): Fault => {
+      const leftMs = saveMs - (timeoutMs - remainingMs);
+      const patienceMs = timeToKillMs(request);
+      if (leftMs <= 0 || patienceMs === undefined || truth.state() === "stopped") return undefined;
+      if (patienceMs < leftMs) killer ??= request;
+      return { takesMs: Math.min(patienceMs, leftMs) };
+    };
+    truth.save(saveMs);
+    const result = await agent.call("stop", { fault, timeoutMs, isTrial: true });
+
+    const failure = killer === undefined ? await failureOf(agent, result) : `killed it by \`${formatCall(killer)}\``;
+    if (failure === undefined) return;
+    throw new Violation("lets-it-save", `when the service saved for ${saveMs / 1_000} s, \`stop\` ${failure}`, {
+      ...(killer && { trace: killer.trace }),
+      work: agent.sourceOf("stop"),
+    });
+  },
+} satisfies Partial<Record<AgentRule, Scenario>>;

@@ -1,0 +1,27 @@
+// Its own timer ends a stop that has time left.
+
+import { defineResourceAgent, Type } from "systole/sdk";
+import { HEALTH, webMachine } from "../web-machine.ts";
+
+export const breaks = "lets-it-save";
+export const setup = { world: webMachine };
+
+export default defineResourceAgent({
+  name: "kills-during-the-save",
+  summary: "A planted mistake",
+  parameters: Type.Object({}),
+  permissions: { daemon: ["server"], net: [HEALTH] },
+  timeouts: { monitor: "20s", stop: "60s" },
+  async monitor({ daemon, fetch }) {
+    const { identity, leftBehind } = await daemon.adopt();
+    if (identity === undefined) return leftBehind.length === 0 ? "stopped" : { failed: "processes are left" };
+    const { status } = await fetch(HEALTH);
+    return status < 500 ? "running" : { failed: `it answers ${status}` };
+  },
+  async start({ daemon }) {
+    await daemon.start("server");
+  },
+  async stop({ daemon }) {
+    await daemon.stop({ graceMs: 10_000 });
+  },
+});
