@@ -49,7 +49,7 @@ import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
 import { fakeSystemctl, httpService, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
-import { postgresWorld } from "./postgresql-fake.ts";
+import { postgresService } from "./postgresql-fake.ts";
 import { redisService } from "./redis-fake.ts";
 
 testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
@@ -105,7 +105,7 @@ testResourceAgent(redis, { world: redisService });
 
 testResourceAgent(postgresql, {
   parameters: { dataDirectory: "/data", binaries: "/bin" },
-  world: () => postgresWorld(),
+  world: postgresService,
 });
 
 testResourceAgent(systemdUnit, {

@@ -1,7 +1,7 @@
 // A scripted PostgreSQL server with its data directory, for the agent's kit and tests.
 
 import type { RunResult } from "systole/sdk";
-import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
+import { createFakeWorld, type FakeWorld, type TruthfulService } from "systole/sdk/testing";
 import type { Reading } from "../../plugins/agents/shared/postgresql/reading.ts";
 import { formatHistory, historyOf } from "../../plugins/agents/shared/postgresql/wal.ts";
 
@@ -16,6 +16,8 @@ export interface FakeServer {
   readonly control: Record<string, string>;
   /** Where a promotion ends the replay. Default: at `applied`. */
   forkAt?: number;
+  /** It accepts connections, and refuses the agent's. */
+  isRefusing?: boolean;
 }
 
 const READING = {
@@ -106,7 +108,8 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
         stdout: Object.entries(server.control).reduce((text, line) => `${text}${line.join(": ")}\n`, ""),
       }),
       "/bin/pg_isready": () => ({ code: isUp() ? 0 : 2 }),
-      "/bin/psql": (args) => (isUp() ? { stdout: answer(args.at(-1) ?? "") } : { code: 2, stderr: "no server" }),
+      "/bin/psql": (args) =>
+        isUp() && !server.isRefusing ? { stdout: answer(args.at(-1) ?? "") } : { code: 2, stderr: "no session" },
     },
   });
 
@@ -120,4 +123,17 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
     return { ...ctx, fs: { ...ctx.fs, readText } };
   };
   return { ...world, context, server };
+}
+
+/** The same for the conformance kit. */
+export function postgresService(): TruthfulService {
+  const world = postgresWorld();
+  return {
+    world,
+    state: () => (world.daemon() === undefined ? "stopped" : world.files.has(SIGNAL) ? "running" : "promoted"),
+    busy() {
+      world.server.isRefusing = true;
+    },
+    save() {},
+  };
 }
