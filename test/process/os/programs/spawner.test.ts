@@ -77,7 +77,7 @@ test("streams are relayed in both directions, and the output that is unread at t
   await setUp(t);
   const args = ["-c", "read line; echo $line; read line; head -c 150000 /dev/zero"];
   const request = { role: "program", file: "/bin/sh", args, env: {}, directory: "/", hasInput: true } as const;
-  const child = await startChild("sh", request, forResource);
+  const child = await startChild(request.file, request, forResource);
   assert.ok(child.stdin !== null && child.stdout !== null);
   const reader = new StreamReader();
   reader.attach(child.stdout, (error) => error);
