@@ -31,7 +31,8 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
     await promotedOn(cluster, one, 2);
     await eventually(async () => (await sql(node, "SELECT count(*) FROM scans")) === "100", `rows on ${node.name}`);
   };
-  const whileStopped = (script: string) => cluster.sh(two, `systole standby n2 --wait; ${script}; systole online n2`);
+  const whileStopped = (script: string) =>
+    cluster.sh(two, `systole standby n2 --wait --force; ${script}; systole online n2`);
   await followRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
   for (const node of cluster.nodes) await cluster.sh(node, `install -d -o postgres /srv/disk ${SPACE}`);

@@ -35,12 +35,13 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
   // A changed parameter restarts every instance, also the one that is demoted first.
-  await cluster.sh(one, "systole resource update db --param killAfter=40s --yes --wait");
+  await cluster.sh(one, "systole resource update db --param port=5432 --yes --wait");
   await promotedOn(cluster, two, 3);
   await cluster.sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
   await eventually(() => sql("SELECT 1"), "the database after the restart");
 
-  await cluster.sh(one, "systole standby n3 --wait");
+  // It is refused until the former primary confirms commits.
+  await eventually(async () => (await cluster.attempt(one, "systole standby n3 --wait")).code === 0, "n3 in standby");
   await cluster.sh(
     three,
     `rm -r ${DATA}; runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -N -D ${DATA}; touch ${DATA}/mine`,
@@ -61,7 +62,8 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await cluster.sh(three, CUT);
   await sql("INSERT INTO patients VALUES (3)");
   assert.equal((await cluster.attempt(one, "systole resource move db-clone n3 --promoted --yes")).code, 1);
-  await cluster.sh(one, "systole standby n1 --wait");
+  assert.match((await cluster.attempt(one, "systole standby n1 --json")).out, /"code":"vetoed"/);
+  await cluster.sh(one, "systole standby n1 --wait --force");
   await cluster.powerOff(two);
   await shows(one, /accept-loss --node n3/);
   assert.equal(await cluster.sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
