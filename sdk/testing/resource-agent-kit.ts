@@ -9,7 +9,7 @@ import {
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
-import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
+import { ACTION_SCENARIOS, VETO_SCENARIOS, WATCH_SCENARIOS } from "./conformance/agent/requests.ts";
 import {
   AGENT_SCENARIOS,
   PROMOTION_SCENARIOS,
@@ -55,11 +55,13 @@ function scenariosOf({
   reloadable,
   notify,
   actions,
+  watch,
 }: AnyResourceAgentSpec): Readonly<Record<string, Scenario>> {
   return {
     ...AGENT_SCENARIOS,
     ...(promotion === undefined ? {} : PROMOTION_SCENARIOS),
     ...((promotion?.veto ?? promotion?.vetoStop) === undefined ? {} : VETO_SCENARIOS),
+    ...(watch === undefined ? {} : WATCH_SCENARIOS),
     ...(actions === undefined ? {} : ACTION_SCENARIOS),
     ...(reload === undefined && notify === undefined ? {} : RELOAD_SCENARIOS),
     ...(reload === undefined && reloadable !== undefined ? RELOADABLE_SCENARIOS : {}),
@@ -74,6 +76,7 @@ function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
   const optional = [
     PROMOTION_SCENARIOS,
     VETO_SCENARIOS,
+    WATCH_SCENARIOS,
     ACTION_SCENARIOS,
     RELOAD_SCENARIOS,
     RELOADABLE_SCENARIOS,

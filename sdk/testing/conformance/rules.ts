@@ -179,6 +179,10 @@ export const AGENT_RULES = {
     law: "Without `reload`, a `reloadable` parameter must not affect how the daemon is started, and `stop` must work with its new value.",
     why: "The service runs on as it was started. It would never get the new value, or could not be stopped any more.",
   },
+  "watch-answers": {
+    law: "`watch` must return a list of processes, units, links, addresses and mounts, and change nothing.",
+    why: "Otherwise the node ignores it, and notices a crash only at the next recurring monitor.",
+  },
   "actions-answer": {
     law: "An action must return a message or fail, and `stop` must work after it.",
     why: "The message is all that the operator sees. The cluster does not know what the action has begun, and may stop the service next.",

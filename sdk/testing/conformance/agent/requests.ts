@@ -1,7 +1,8 @@
-// Scenarios for operator requests: vetoes and actions.
+// Scenarios for the calls besides the operations: vetoes, watches and actions.
 
+import { parseWatches } from "../../../watch.ts";
 import { Violation } from "../finding.ts";
-import type { KitContext } from "../harness.ts";
+import { type KitContext, messageOf } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
 import type { AgentRule, Scenario } from "./setup.ts";
 
@@ -9,7 +10,7 @@ function isSentence(answer: unknown): boolean {
   return typeof answer === "string" && answer.trim() !== "";
 }
 
-/** The state that a veto must not change, keyed by its name in a finding. */
+/** The state that a veto or a watch must not change, keyed by its name in a finding. */
 function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {
   const parts = {
     "the service": [world.daemon(), world.signals, truth?.state()],
@@ -22,6 +23,10 @@ function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<strin
   return new Map(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part)]));
 }
 
+function changedSince(before: ReadonlyMap<string, string>, agent: AgentHarness): string | undefined {
+  return [...snapshot(agent)].find(([part, text]) => before.get(part) !== text)?.[0];
+}
+
 async function expectHarmless(
   agent: AgentHarness,
   name: "veto" | "vetoStop",
@@ -32,7 +37,7 @@ async function expectHarmless(
 
   const before = snapshot(agent);
   const { outcome } = await agent.harness.call(name, work, invoke);
-  const [changed] = [...snapshot(agent)].find(([part, text]) => before.get(part) !== text) ?? [];
+  const changed = changedSince(before, agent);
   if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, { work });
   if (outcome.answer !== undefined && !isSentence(outcome.answer))
     throw new Violation("veto-changes-nothing", `\`${name}\` answered ${JSON.stringify(outcome.answer)}`, { work });
@@ -49,6 +54,27 @@ export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
       await expectHarmless(agent, "veto", (ctx) => promotion?.veto?.(ctx, { target, isPreview: true }));
     await expectHarmless(agent, "vetoStop", (ctx) => promotion?.vetoStop?.(ctx, { nodes: ["node2"] }));
     await agent.expectState("veto-changes-nothing", "promoted", "after `veto`");
+  },
+};
+
+export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+  async "watch-answers"({ enter }) {
+    const agent = await enter();
+    const work = agent.spec.watch;
+    if (work === undefined) return;
+    await agent.start();
+
+    const before = snapshot(agent);
+    const { outcome } = await agent.harness.call("watch", work, (ctx) => agent.spec.watch?.(ctx));
+    const changed = changedSince(before, agent);
+    if (changed !== undefined) throw new Violation("watch-answers", `\`watch\` changed ${changed}`, { work });
+
+    try {
+      if ("error" in outcome) throw outcome.error;
+      parseWatches(outcome.answer);
+    } catch (error) {
+      throw new Violation("watch-answers", `\`watch\` failed: ${messageOf(error)}`, { work });
+    }
   },
 };
 
