@@ -6,7 +6,7 @@ import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
 import { PID_NAMESPACE } from "../../lab/command.ts";
 import { recipeMachines } from "../../lab/recipes.ts";
 import type { Scope } from "../../scope.ts";
-import { PASSWORD, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "../../soak/databases/kinds.ts";
+import { PASSWORD, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "../../soak/databases/database.ts";
 import type { Contender } from "./contender.ts";
 
 /** In seconds: the minimum of each, by "Dynamic Configuration Settings". */

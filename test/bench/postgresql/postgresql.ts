@@ -8,7 +8,7 @@ import type { ClusterNode } from "../../lab/cluster.ts";
 import { requires } from "../../lab/requires.ts";
 import { Session } from "../../lab/session.ts";
 import { type Scope, withScope } from "../../scope.ts";
-import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
+import { POSTGRESQL, requestScript } from "../../soak/databases/database.ts";
 import { reportComparison } from "../comparison.ts";
 import { median } from "../figures.ts";
 import { numberOption } from "../options.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Scope } from "../../scope.ts";
-import { POSTGRESQL, VIRTUAL_IP } from "../../soak/databases/kinds.ts";
+import { POSTGRESQL, VIRTUAL_IP } from "../../soak/databases/database.ts";
 import { Rig } from "../../soak/databases/rig.ts";
 import type { Contender } from "./contender.ts";
 

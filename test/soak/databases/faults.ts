@@ -1,4 +1,4 @@
-// The faults and planned changes. Each one heals by itself before it resolves.
+// The faults, busy periods and planned changes. Each one heals by itself before it resolves.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -9,6 +9,8 @@ export interface Strike {
   readonly rig: Rig;
   readonly machine: Host;
   readonly random: Random;
+  /** The scripts of a busy period, by name. */
+  readonly loads: Readonly<Record<string, string>>;
 }
 
 const seconds = (random: Random, low: number, high: number): number => 1_000 * random.between(low, high);
@@ -58,17 +60,28 @@ async function recreate({ rig, machine, random }: Strike): Promise<void> {
   });
 }
 
+async function busy({ rig, machine, random, loads }: Strike): Promise<void> {
+  const [name, script] = random.pick(Object.entries(loads));
+  const { code, out } = await rig.cluster.attempt(machine.node, script);
+  rig.journal.note(`${machine.node.name} was busy: ${name} (exit ${code}) ${out}`);
+}
+
 /** The cluster may refuse a planned change. */
+async function request(rig: Rig, command: string, timeoutS = 60): Promise<boolean> {
+  const { code, out, err } = await rig.operate(`timeout ${timeoutS} ${command}`);
+  rig.journal.note(`${command}: exit ${code} ${code === 0 ? "" : out + err}`);
+  return code === 0;
+}
+
+async function restart({ rig }: Strike, options: string): Promise<void> {
+  await request(rig, `systole resource restart ${rig.database.resource}-clone ${options}`, 170);
+}
+
 async function planned({ rig, random }: Strike, command: string, undo: string): Promise<void> {
-  const run = async (each: string): Promise<boolean> => {
-    const { code, out, err } = await rig.operate(`timeout 60 ${each}`);
-    rig.journal.note(`${each}: exit ${code} ${code === 0 ? "" : out + err}`);
-    return code === 0;
-  };
-  await run(command);
+  await request(rig, command);
   await sleep(seconds(random, 2, 8));
   // It fails while there is no quorum.
-  for (let attempt = 0; attempt < 30 && !(await run(undo)); attempt += 1) await sleep(5_000);
+  for (let attempt = 0; attempt < 30 && !(await request(rig, undo)); attempt += 1) await sleep(5_000);
 }
 
 export const FAULTS = {
@@ -79,6 +92,9 @@ export const FAULTS = {
   "full-disk": fullDisk,
   "all-off": allOff,
   recreate,
+  busy,
+  restart: (strike) => restart(strike, "--yes"),
+  "rolling-restart": (strike) => restart(strike, "--rolling --yes"),
   upgrade: ({ machine, random }) => machine.restartNode("systole stop --keep-services", seconds(random, 1, 4)),
   stop: ({ machine, random }) => machine.restartNode("systole stop", seconds(random, 2, 10)),
   move(strike) {

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
-import { VIRTUAL_IP } from "./kinds.ts";
+import { VIRTUAL_IP } from "./database.ts";
 
 const DISK_SIZE = "3g";
 const BOOT_MS = 4_000;

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../lab/client.ts";
 import { Session } from "../../lab/session.ts";
+import type { Reading } from "./database.ts";
 import type { Host } from "./host.ts";
-import type { Reading } from "./kinds.ts";
 import type { Rig } from "./rig.ts";
 
 const POLL_MS = 400;

@@ -1,15 +1,16 @@
-// Three machines that run a database as its recipe says.
+// Three machines that run a database as its recipe says, with the settings of an installation.
 
 import { eventually } from "../../eventually.ts";
 import type { Cluster, CommandResult } from "../../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import type { Scope } from "../../scope.ts";
+import { type Database, requestScript, VIRTUAL_IP } from "./database.ts";
 import { Host } from "./host.ts";
 import type { Journal } from "./journal.ts";
-import { type Database, requestScript, VIRTUAL_IP } from "./kinds.ts";
+import { applySettings, type Setting } from "./settings.ts";
 
-/** Setting it gives the nodes the product's own heartbeat interval too. */
-const DEFAULT_TIMES = { detectionTimeoutMs: 1_000 };
+/** The product's default. Setting it gives the nodes the product's own heartbeat interval too. */
+export const DETECTION_MS = 1_000;
 
 export class Rig {
   readonly cluster: Cluster;
@@ -36,8 +37,13 @@ export class Rig {
   }
 
   /** Starts the cluster, without the database yet. */
-  static async create(scope: Scope, database: Database, journal: Rig["journal"]): Promise<Rig> {
-    const rig = new Rig(await recipeCluster(scope, 3, DEFAULT_TIMES), database, journal);
+  static async create(
+    scope: Scope,
+    database: Database,
+    journal: Rig["journal"],
+    detectionTimeoutMs = DETECTION_MS,
+  ): Promise<Rig> {
+    const rig = new Rig(await recipeCluster(scope, 3, { detectionTimeoutMs }), database, journal);
     // It would request the full state of each node after every change.
     rig.cluster.watch.close();
     scope.after(() => Promise.all(rig.machines.map((machine) => machine.retire())));
@@ -45,13 +51,15 @@ export class Rig {
   }
 
   /** Resolves when the database accepts writes. */
-  async install(): Promise<void> {
+  async install(settings: readonly Setting[] = []): Promise<void> {
     for (const machine of this.machines) await machine.addDisk();
     await eventually(async () => !(await this.#check()).includes("CRITICAL"), "the fence device runs");
     this.#baseline = await this.#check();
     this.journal.note(`without the database: ${this.#baseline}`);
+
+    for (const { beforeRecipe } of settings) await beforeRecipe?.(this.cluster);
     await followRecipe(this.cluster, this.database.page);
-    await this.cluster.sh(this.cluster.node("n1"), this.database.adjust);
+    if (settings.length > 0) await applySettings(this.cluster, this.database, settings);
     await eventually(async () => (await this.request(this.database.requests.prepare)).code === 0, "the first write");
   }
 
@@ -64,6 +72,12 @@ export class Rig {
   /** Sends requests to the virtual IP. */
   request(requests: string): Promise<CommandResult> {
     return this.cluster.attempt("client", requestScript(this.database, VIRTUAL_IP, requests));
+  }
+
+  /** The process id of each machine's server; empty where none runs. */
+  serverPids(): Promise<string[]> {
+    const pidOn = async ({ node }: Host) => (await this.cluster.attempt(node, `head -1 ${this.database.pidFile}`)).out;
+    return Promise.all(this.machines.map(pidOn));
   }
 
   /** Runs an operator's command on each running machine in turn. */

@@ -3,7 +3,7 @@
 import { Client } from "../../lab/client.ts";
 import type { Cluster } from "../../lab/cluster.ts";
 import { Session } from "../../lab/session.ts";
-import { POSTGRESQL, VIRTUAL_IP } from "../databases/kinds.ts";
+import { POSTGRESQL, VIRTUAL_IP } from "../databases/database.ts";
 import { DATABASE_SERVICES, PAGE, WEB_IP, WEB_SERVICES } from "./stack.ts";
 
 /** A request that takes longer counts as failed. A busy machine stalls for seconds. */

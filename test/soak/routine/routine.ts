@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { runInNamespaces } from "../../lab/namespaces.ts";
 import { requires } from "../../lab/requires.ts";
 import { releaseMissing } from "../../releases.ts";
-import { POSTGRESQL } from "../databases/kinds.ts";
+import { POSTGRESQL } from "../databases/database.ts";
 import { parsePlan, ROUTINE_USAGE } from "./plan.ts";
 
 const PROGRAMS = {

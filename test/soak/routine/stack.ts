@@ -11,7 +11,7 @@ import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import { releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
-import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
+import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/database.ts";
 
 export const WEB_IP = "192.0.2.11";
 export const PAGE = "served from the disk";
