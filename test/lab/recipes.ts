@@ -2,14 +2,14 @@
 //
 //   <!-- not run: recipe, on every node -->
 //   <!-- not run: recipe, on one node -->
+//
+// A further procedure of a page has its own name in place of "recipe".
 
 import assert from "node:assert/strict";
 import { readPage } from "../docs/pages.ts";
 import type { Scope } from "../scope.ts";
-import { Cluster, type ClusterOptions, configuration, PROGRAM } from "./cluster.ts";
+import { Cluster, type ClusterNode, type ClusterOptions, configuration, PROGRAM } from "./cluster.ts";
 import { overlayMachines } from "./machines/overlay.ts";
-
-const RECIPE_NOTE = /^recipe, on (every|one) node$/;
 
 /** Overlay machines without a running node. */
 export async function recipeMachines(scope: Scope, nodes = 3, config: ClusterOptions["config"] = {}): Promise<Cluster> {
@@ -32,12 +32,31 @@ export async function recipeCluster(
   return cluster;
 }
 
-/** Follows a page, such as docs/agents/nginx.md. Every command must succeed. `adapt` may change each block. */
-export async function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
-  const blocks = readPage(page).blocks.filter(({ note }) => RECIPE_NOTE.test(note?.value ?? ""));
-  assert.ok(blocks.length > 0, `${page} has no recipe`);
-  for (const block of blocks) {
-    const nodes = block.note?.value.includes("every") ? cluster.nodes : cluster.nodes.slice(0, 1);
-    for (const node of nodes) await cluster.sh(node, adapt(block.text));
-  }
+export interface Procedure {
+  readonly page: string;
+  readonly name: string;
+  /** Runs the blocks for one node. Defaults to the first. */
+  readonly node?: ClusterNode;
+  /** May change each block. */
+  readonly adapt?: (script: string) => string;
+}
+
+/** Every command must succeed. */
+export async function followProcedure(cluster: Cluster, procedure: Procedure): Promise<void> {
+  const { page, name, node = cluster.node("n1"), adapt = (script) => script } = procedure;
+  const places = new Map([
+    [`${name}, on every node`, cluster.nodes],
+    [`${name}, on one node`, [node]],
+  ]);
+  const steps = readPage(page).blocks.flatMap(({ note, text }) =>
+    (places.get(note?.value ?? "") ?? []).map((place) => ({ place, text })),
+  );
+  assert.ok(steps.length > 0, `${page} has no ${name}`);
+
+  for (const { place, text } of steps) await cluster.sh(place, adapt(text));
+}
+
+/** Follows the recipe of a page, such as docs/agents/nginx.md. */
+export function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
+  return followProcedure(cluster, { page, name: "recipe", adapt });
 }

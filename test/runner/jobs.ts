@@ -39,6 +39,7 @@ const LONG = [
   "interop/front-ends.test.ts",
   "interop/debian-package.test.ts",
   "conformance/templates.test.ts",
+  "interop/database-operations.test.ts",
   "interop/postgresql.test.ts",
   "interop/ocf-tester.test.ts",
   "interop/ocf-agents.test.ts",
