@@ -5,7 +5,7 @@ import { recordHighWater } from "../replication/follower.ts";
 import type { Ctx } from "./parameters.ts";
 import { primaryToCopy } from "./upstream.ts";
 
-/** The exit code of `redis-check-aof` for an invalid file. */
+/** The exit code of `redis-check-aof` and `redis-check-rdb` for an invalid file. */
 const INVALID = 1;
 
 /** The last value of a setting in the configuration file. */
@@ -39,12 +39,20 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
   }
 }
 
-/** Asks the checker that comes with the server. It reads all data, so it runs at a low priority. */
+/** Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every snapshot. They run at a low priority. */
 async function isDamaged(ctx: Ctx, directory: string): Promise<boolean> {
   const { program, user } = ctx.params;
-  const checker = program.endsWith("-server") ? program.replace(/server$/, "check-aof") : "redis-check-aof";
+  const options = { user, allowFailure: true };
+  const prefix = program.endsWith("-server") ? program.replace(/-server$/, "") : "redis";
   const manifest = `${directory}/${(await configured(ctx, "appendfilename")) ?? "appendonly.aof"}.manifest`;
-  return (await ctx.run("nice", [checker, manifest], { user, allowFailure: true })).code === INVALID;
+  const { stdout } = await ctx.run("cat", [manifest], options);
+
+  // The last file is the likeliest, and usually small.
+  for (const [, name, format] of [...stdout.matchAll(/^file ([^\s"]+\.(aof|rdb)) .*type [bi]/gm)].reverse()) {
+    const { code } = await ctx.run("nice", [`${prefix}-check-${format}`, `${directory}/${name}`], options);
+    if (code === INVALID) return true;
+  }
+  return false;
 }
 
 /**

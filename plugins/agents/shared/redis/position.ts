@@ -37,11 +37,6 @@ export function historyAfter(earlier: readonly (string | undefined)[], replicati
   return historyName(Math.max(...earlier.map((name) => Number.parseInt(name || "0", 10))) + 1, replicationId);
 }
 
-/** Whether the history has no replication id yet. A promotion adds that when it has verified the new primary. */
-export function isClaimed(history: string): boolean {
-  return history.endsWith("-");
-}
-
 /** Whether a history began in parallel with the other or after it, so that the other cannot contain it. */
 export function isOutside(history: string, other: string): boolean {
   return history !== other && Number.parseInt(history, 10) >= Number.parseInt(other, 10);

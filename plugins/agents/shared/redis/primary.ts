@@ -118,7 +118,7 @@ function promotionProblem(before: Reading, now: Reading): string | undefined {
 export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
   const last = (await readRecord(ctx.record))?.history;
   const nextHistory = (): string => historyAfter([last, own.history], "");
-  const claimed = await claimPrimary(ctx, own, { nextHistory, acks: 0 });
+  const claimed = await claimPrimary(ctx, own, { nextHistory, acks: 0, details: { isUnverified: true } });
   await recordPhase(ctx, "primary");
   await redis.call("REPLICAOF", "NO", "ONE");
 
@@ -139,9 +139,10 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
   const offset = isContinuous ? own.offset : now.offset;
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
-    const { parent: _, ...withoutParent } = record;
+    const { isUnverified: _, ...verified } = record;
+    const { parent: __, ...withoutParent } = verified;
     const { database, history } = position;
-    return { ...(isContinuous ? record : { ...withoutParent, inSync: [] }), database, history, floor: offset };
+    return { ...(isContinuous ? verified : { ...withoutParent, inSync: [] }), database, history, floor: offset };
   });
   await mark(ctx, redis, now, { ...position, offset });
   if (isContinuous) await recordCaughtUp(ctx, claimed.inSync);

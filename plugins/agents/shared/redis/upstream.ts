@@ -4,16 +4,15 @@ import { isAdmitted } from "../replication/follower.ts";
 import { type Peer, primaryOf, readPeers } from "../replication/peers.ts";
 import { type ReplicationRecord, readRecord } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
-import { isClaimed } from "./position.ts";
 
 /** The cluster also lists an instance as promoted whose promotion has failed, until it is demoted. */
 export function isUnverified(record: ReplicationRecord | undefined, { node }: Peer): boolean {
-  return record?.primary === node && isClaimed(record.history);
+  return record?.primary === node && record.isUnverified === true;
 }
 
 /** The primary on another node, if the local data may be replaced from it. */
 export async function primaryToCopy(ctx: Ctx): Promise<Peer | undefined> {
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
-  return primary !== undefined && isAdmitted(record, primary) && !isUnverified(record, primary) ? primary : undefined;
+  return primary !== undefined && isAdmitted(record, primary) ? primary : undefined;
 }
