@@ -77,7 +77,7 @@ async function fullMonitor(
   const problem = problemOf(found, addresses, params.device);
   if (problem !== undefined) return { failed: problem };
   if (!found.carrier) {
-    const degraded = `${params.device} has no carrier, so clients cannot reach the address. Check its cable and switch. With the meta attribute follow-carrier=true, it moves to a node that has one.`;
+    const degraded = `${params.device} has no carrier, so clients cannot reach the address. Check its cable and switch.`;
     return { state: "running", degraded };
   }
 

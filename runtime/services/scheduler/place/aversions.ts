@@ -1,7 +1,7 @@
 // Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a carrier.
 //
-// A placement with them is compared with the one without. Where fewer instances would run or be promoted, the aversion gives way by one step, until nothing is
-// lost. So it cannot take the last node, whatever the constraints are.
+// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary would be demoted, the aversion gives
+// way by one step, until nothing is lost. So it cannot take the last node, whatever the constraints are.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
@@ -121,9 +121,18 @@ function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): Aversion
 
 type Assignments = ReadonlyMap<Instance, Assignment>;
 
-/** The services of which fewer instances run, or are promoted, in `trial`. */
+/** A switchover needs the link between primary and replica, which may be the one that is lost. Only the operator knows that it is not. */
+function mustStayPromoted({ active, primitive }: Instance): boolean {
+  return !primitive.settings.followsCarrier && active.some((fact) => fact.role === "Promoted" && isHealthy(fact));
+}
+
+/** The services of which fewer instances run or are promoted in `trial`, or whose primary it demotes. */
 function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments): Set<Service> {
-  const losers = new Set<Service>();
+  const isDemoted = (instance: Instance) => isToBePromoted(plain.get(instance)) && !isToBePromoted(trial.get(instance));
+  const losers = new Set(
+    instances.filter((one) => mustStayPromoted(one) && isDemoted(one)).map(({ service }) => service),
+  );
+
   for (const copies of groupBy(instances, ({ primitive }) => primitive).values()) {
     for (const counts of [isPlaced, isToBePromoted]) {
       const [before = [], after = []] = [plain, trial].map((all) => copies.filter((copy) => counts(all.get(copy))));

@@ -120,14 +120,17 @@ test("an address without follow-carrier stays", () => {
   assert.equal(placed("ip", "primitive ip resource-stickiness=1", "ran ip start n1 0", ...carriers("down")), "n1");
 });
 
-test("a lost carrier takes the promoted role along, if another instance may have it", () => {
+test("a lost carrier takes the promoted role along only on request, and if another instance may have it", () => {
   const running = ["ran db start n1 0", "ran db promote n1 0", "ran db start n2 0", "ran ip start n1 0"];
   const address = ["primitive ip follow-carrier=true", "colocate ip with dbs INFINITY with-rsc-role=Promoted"];
   const lines = [...DATABASE, ...address, ...running, ...carriers("down")];
 
-  assert.deepEqual([placed("db", ...lines), placed("ip", ...lines)], ["n1", "n1"]);
-  lines.push("score master-db n2 10");
-  assert.deepEqual([placed("db", ...lines), placed("ip", ...lines)], ["n2", "n2"]);
+  const nodesWith = (...more: string[]) => ["db", "ip"].map((id) => placed(id, ...lines, ...more));
+  const [request, candidate] = ["resource-default follow-carrier=true", "score master-db n2 10"];
+
+  assert.deepEqual(nodesWith(request), ["n1", "n1"]);
+  assert.deepEqual(nodesWith(candidate), ["n1", "n1"]);
+  assert.deepEqual(nodesWith(request, candidate), ["n2", "n2"]);
 });
 
 test("an address that cannot move does not hold back another", () => {
