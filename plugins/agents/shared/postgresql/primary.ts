@@ -4,7 +4,7 @@ import type { ResourceReport, ResourceState } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
 import { closeRecord, type Measurement, measure, supervise } from "../replication/primary.ts";
 import { readRecord } from "../replication/record.ts";
-import { currentBacklog, finalBacklog, superviseArchive } from "./archive.ts";
+import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
 import { FULL_BELOW_BYTES, freeBytes, isStandby, readControl } from "./files.ts";
 import { isServing } from "./jobs.ts";
 import { raisedLimitsProblem } from "./limits.ts";

@@ -6,7 +6,7 @@ import { recordHighWater } from "../replication/follower.ts";
 import { publish, publishGeneration } from "../replication/peers.ts";
 import { recordCaughtUp } from "../replication/primary.ts";
 import { nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../replication/record.ts";
-import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive.ts";
+import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive/backlog.ts";
 import { isStandby, readControl } from "./files.ts";
 import { clearJob } from "./jobs.ts";
 import { clearManualPromotion } from "./manual-promotion.ts";

@@ -1,8 +1,8 @@
 // Stops the local server. A fast shutdown writes a checkpoint, and then waits for the standbys and for the archiver.
 
 import { backoff, pollUntil } from "systole/sdk";
-import { isArchiving } from "./archive.ts";
-import { dequeue, enqueue, readQueue } from "./archive-queue.ts";
+import { isArchiving } from "./archive/backlog.ts";
+import { dequeue, enqueue, readQueue } from "./archive/queue.ts";
 import { readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { HUNG, SILENT_SINCE } from "./session.ts";

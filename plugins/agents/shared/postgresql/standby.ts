@@ -14,7 +14,7 @@ import {
 } from "../replication/follower.ts";
 import type { Peer } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
-import { followBacklog } from "./archive.ts";
+import { followBacklog } from "./archive/backlog.ts";
 import { replayPenalty } from "./candidate.ts";
 import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
 import { RESTARTED } from "./failed-replay.ts";

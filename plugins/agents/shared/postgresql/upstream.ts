@@ -42,6 +42,11 @@ export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<
   return true;
 }
 
+/** Whether a position is in the ancestry of a timeline, according to its history file. */
+export function isAncestor({ history, offset }: Position, timeline: string, forks: string): boolean {
+  return history === timeline || parseHistory(forks).some((fork) => fork.history === history && offset <= fork.offset);
+}
+
 /** `own`: the standby's replay position. Rejects if the primary is unreachable. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
@@ -49,11 +54,9 @@ export async function diagnose(ctx: Ctx, primary: string, own: Position): Promis
   if (upstream.database !== own.database) return "foreign";
 
   const firstOffset = startOf(upstream.oldest, upstream.segmentBytes);
-  const ancestors = parseHistory(upstream.forks);
-  const isAncestor = ancestors.some(({ history, offset }) => history === own.history && own.offset <= offset);
-  if (own.history === upstream.history || isAncestor) return own.offset < firstOffset ? "wal-removed" : "compatible";
+  if (isAncestor(own, upstream.history, upstream.forks)) return own.offset < firstOffset ? "wal-removed" : "compatible";
 
-  const fork = ancestors.findLast(({ history }) => history <= own.history);
+  const fork = parseHistory(upstream.forks).findLast(({ history }) => history <= own.history);
   return (fork?.offset ?? 0) < firstOffset ? "diverged-long-ago" : "diverged";
 }
 

@@ -1,10 +1,10 @@
 // Refuses a planned stop after which commits would wait for a synchronous standby.
 
 import type { PlannedStop } from "systole/sdk";
-import { missingReplicas } from "../replication/stop-veto.ts";
-import type { Ctx } from "./parameters.ts";
-import { measurePrimary } from "./primary.ts";
-import { read } from "./reading.ts";
+import { missingReplicas } from "../../replication/stop-veto.ts";
+import type { Ctx } from "../parameters.ts";
+import { measurePrimary } from "../primary.ts";
+import { read } from "../reading.ts";
 
 export async function vetoStop(ctx: Ctx, { nodes }: PlannedStop): Promise<string | undefined> {
   // The primary then stops waiting by itself.

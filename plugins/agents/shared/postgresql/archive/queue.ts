@@ -1,7 +1,7 @@
 // The archiver's queue: a file NAME.ready in pg_wal/archive_status for each WAL file that it has yet to archive, which it renames to NAME.done.
 
-import { listWalFiles } from "./files.ts";
-import type { Ctx } from "./parameters.ts";
+import { listWalFiles } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
 
 /** Limits the length of a command line. */
 const BATCH_SIZE = 200;

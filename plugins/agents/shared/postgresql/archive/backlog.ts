@@ -2,16 +2,16 @@
 // retains that WAL in a slot, and its successor queues it.
 
 import { type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "../replication/json.ts";
-import type { Peer } from "../replication/peers.ts";
-import { ArchiveBacklog, type ReplicationRecord } from "../replication/record.ts";
-import { enqueue, isHistoryFile, markArchived, readQueue } from "./archive-queue.ts";
-import { type Control, freeBytes, listWalFiles } from "./files.ts";
-import type { Ctx } from "./parameters.ts";
-import type { Archiver, Reading } from "./reading.ts";
-import { SEGMENTS, sql, walFileSql } from "./session.ts";
-import { ARCHIVE_SLOT, createSlotsSql, dropSlotsSql } from "./slots.ts";
-import { lsnOf, parseHistory, segmentsBetween, startOf } from "./wal.ts";
+import { matches, parseJson } from "../../replication/json.ts";
+import type { Peer } from "../../replication/peers.ts";
+import { ArchiveBacklog, type ReplicationRecord } from "../../replication/record.ts";
+import { type Control, freeBytes, listWalFiles } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
+import type { Archiver, Reading } from "../reading.ts";
+import { SEGMENTS, sql, walFileSql } from "../session.ts";
+import { ARCHIVE_SLOT, createSlotsSql, dropSlotsSql } from "../slots.ts";
+import { lsnOf, parseHistory, segmentsBetween, startOf } from "../wal.ts";
+import { enqueue, isHistoryFile, markArchived, readQueue } from "./queue.ts";
 
 /** State key: the primary's backlog, as this node last knew it. */
 const BACKLOG = "archive-backlog";

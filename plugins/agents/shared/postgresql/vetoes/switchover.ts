@@ -1,16 +1,16 @@
 // Checks and prepares a planned switchover, on the primary.
 
 import { type Switchover, Type } from "systole/sdk";
-import { matches, parseJson } from "../replication/json.ts";
-import { readPeers } from "../replication/peers.ts";
-import { type Measurement, switchoverProblem } from "../replication/primary.ts";
-import { currentBacklog } from "./archive.ts";
-import { FULL_BELOW_BYTES, freeBytes } from "./files.ts";
-import type { Ctx } from "./parameters.ts";
-import { measurePrimary } from "./primary.ts";
-import { type Reading, read } from "./reading.ts";
-import { CHECKPOINT, replicationLoginError, SEGMENTS, sql } from "./session.ts";
-import { startOf } from "./wal.ts";
+import { matches, parseJson } from "../../replication/json.ts";
+import { readPeers } from "../../replication/peers.ts";
+import { type Measurement, switchoverProblem } from "../../replication/primary.ts";
+import { currentBacklog } from "../archive/backlog.ts";
+import { FULL_BELOW_BYTES, freeBytes } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
+import { measurePrimary } from "../primary.ts";
+import { type Reading, read } from "../reading.ts";
+import { CHECKPOINT, replicationLoginError, SEGMENTS, sql } from "../session.ts";
+import { startOf } from "../wal.ts";
 
 const Holdings = Type.Object({ oldest: Type.String(), slots: Type.Array(Type.String()) });
 const HOLDINGS = `SELECT json_build_object('oldest', (SELECT min(right(name, 16) COLLATE "C") FROM ${SEGMENTS}),
