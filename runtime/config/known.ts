@@ -65,8 +65,8 @@ export interface Agents {
     readonly address: string;
     /** Prefix length of addresses that have none; without it that of a single host (32, 128) */
     readonly prefix?: Numeric;
-    /** Network interface, such as eth0 */
-    readonly device: string;
+    /** Network interface, such as eth0; by default the one whose subnet contains the address */
+    readonly device?: string;
     /** Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface. Default: false */
     readonly source?: Flag;
     /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
@@ -355,6 +355,7 @@ export type MetaName =
   | "container-attribute-target"
   | "critical"
   | "failure-timeout"
+  | "follow-carrier"
   | "globally-unique"
   | "interleave"
   | "is-managed"
