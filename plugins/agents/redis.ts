@@ -3,7 +3,7 @@
 // Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
 
 import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
-import { cpuTicks, monitorBusy, recordUnblocked } from "./shared/redis/busy.ts";
+import { cpuTicks, isHung, monitorBusy, recordUnblocked } from "./shared/redis/busy.ts";
 import { type Connection, errorCode, isNotListening, Unavailable } from "./shared/redis/client.ts";
 import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
@@ -162,6 +162,8 @@ export default defineResourceAgent({
       });
     },
     async demote(ctx) {
+      // It would not answer, and the failover would wait for this operation's timeout.
+      if (await isHung(ctx)) await ctx.daemon.stop({ graceMs: 0 });
       if (!(await isAlive(ctx))) {
         await stopStrayServer(ctx);
         return await withdraw(ctx);

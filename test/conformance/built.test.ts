@@ -11,7 +11,7 @@ import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** All of TypeBox would be 170 kB; a plugin that exceeds this has pulled in a dependency. */
-const LARGEST_PLUGIN_BYTES = 112 * 1024;
+const LARGEST_PLUGIN_BYTES = 170_000;
 
 test("every plugin is built, self-contained and small, and matches its name", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",

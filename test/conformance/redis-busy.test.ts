@@ -64,4 +64,7 @@ test("a silent server is busy while it computes, but not for ever; one that does
   assert.equal(await stateOf(silent(100)), "promoted", "an answer restarts the count");
   pass(400);
   assert.equal(await stateOf(silent(100)), "failed");
+
+  await spec.promotion.demote(silent(100));
+  assert.equal(await stateOf(one.context()), "stopped", "its demotion does not wait for an answer");
 });

@@ -70,6 +70,7 @@ test("each reason to refuse a promotion, and each way to qualify", () => {
   const verdict = (change: Partial<ReplicationRecord>, positions: Record<string, ReturnType<typeof at>>) =>
     refusalOf({ ...RECORD, acks: 0, ...change }, "a", new Map(Object.entries(positions)))?.code;
   assert.equal(verdict({ inSync: ["a"] }, { a: at(5) }), undefined);
+  assert.equal(verdict({ inSync: ["a"] }, { a: at(5), p: at(6) }), "behind", "the crashed primary's data is back");
   assert.equal(verdict({}, { a: at(5) }), "out-of-sync");
   assert.equal(verdict({}, { a: at(5), p: at(5) }), undefined);
   assert.equal(verdict({}, { a: at(5), p: at(6) }), "behind");

@@ -9,6 +9,8 @@ import { isInPhase } from "./phase.ts";
 
 /** State key: since when one command has kept the server from serving anybody. */
 const BLOCKED_SINCE = "blocked-since";
+/** State key: the last monitor has given the server up. */
+const HUNG = "hung";
 /** After this, a command or script counts as an endless loop. */
 const MAX_BLOCKED_MINUTES = 5;
 const RECHECK_MS = 2_000;
@@ -35,7 +37,16 @@ export async function cpuTicks({ fs }: Ctx, pid: number): Promise<number> {
 }
 
 export async function recordUnblocked({ state }: Ctx): Promise<void> {
-  if ((await state.get(BLOCKED_SINCE)) !== undefined) await state.remove(BLOCKED_SINCE);
+  for (const key of [BLOCKED_SINCE, HUNG]) if ((await state.get(key)) !== undefined) await state.remove(key);
+}
+
+export async function isHung({ state }: Ctx): Promise<boolean> {
+  return (await state.get(HUNG)) !== undefined;
+}
+
+async function giveUp({ state }: Ctx, failed: string): Promise<ResourceState> {
+  await state.set(HUNG, "yes");
+  return { failed };
 }
 
 async function isBlockedTooLong({ state }: Ctx): Promise<boolean> {
@@ -51,13 +62,14 @@ export async function monitorBusy(
   workTicks: number,
 ): Promise<ResourceState | ResourceReport> {
   if (kind === "silent" && workTicks < MIN_WORK_TICKS)
-    return { failed: `${message} It uses no CPU time: it is frozen.` };
+    return await giveUp(ctx, `${message} It uses no CPU time: it is frozen.`);
 
   const isBlocked = kind === "silent" || kind === "script";
   if (!isBlocked) await recordUnblocked(ctx);
   else if (await isBlockedTooLong(ctx))
-    return { failed: `${message} It has been blocked for more than ${MAX_BLOCKED_MINUTES} minutes.` };
+    return await giveUp(ctx, `${message} It has been blocked for more than ${MAX_BLOCKED_MINUTES} minutes.`);
 
+  if (await isHung(ctx)) await ctx.state.remove(HUNG);
   const isPrimary = await isInPhase(ctx, "primary");
   if (!isPrimary) {
     // The agent could not promote it.

@@ -65,8 +65,8 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
-  if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (reachOn(primary) > reach) return lacks(reachOn(primary));
+  if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (acks === 0) return { code: "out-of-sync", reason: outOfSyncReason(record, node, all) };
   const absent = followers.filter((name) => !all.has(name));
   if (absent.length >= acks)
