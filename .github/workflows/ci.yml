@@ -38,6 +38,12 @@ jobs:
           path: ~/.cache/systole
           key: releases-${{ runner.arch }}-${{ hashFiles('test/releases.ts') }}
 
+      # For the programs that Debian 12 lacks: actionlint, and a second release of PostgreSQL.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+
       - run: bash .ci/run
 
       - uses: actions/upload-artifact@v6

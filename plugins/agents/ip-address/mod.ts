@@ -25,7 +25,7 @@ import { type Configured, type Ctx, onDevice, parameters, permissions } from "./
 import { removeAddresses } from "./removal.ts";
 import { releaseSource } from "./source.ts";
 import { keepSource, waitUntilUsable, withRoutes } from "./source-upkeep.ts";
-import { candidateDevices, onlyDevice } from "./subnet.ts";
+import { onlyDevice, rememberedDevices } from "./subnet.ts";
 
 /** The parameter `address` at the last stop that left the node's own address in place. */
 const SPARED_KEY = "spared";
@@ -54,8 +54,8 @@ function isIncomplete({ address }: Partial<Configured["params"]>): boolean {
   return address === undefined;
 }
 
-async function devicesOf({ params, run }: Configured, addresses: readonly Address[]): Promise<readonly string[]> {
-  return params.device === undefined ? await candidateDevices(run, addresses) : [params.device];
+async function devicesOf(ctx: Configured, addresses: readonly Address[]): Promise<readonly string[]> {
+  return ctx.params.device === undefined ? await rememberedDevices(ctx, addresses) : [ctx.params.device];
 }
 
 /** Checks everything, and sends due announcements. At least one address is on the interface. */

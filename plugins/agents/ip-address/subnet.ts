@@ -1,8 +1,11 @@
 // Finds the interface of addresses from the subnets of the node, for a resource without `device`.
 
-import { AgentError, type Run } from "systole/sdk";
+import { AgentError, type Run, type State } from "systole/sdk";
 import { type Address, canonicalAddress } from "./addresses.ts";
 import { isSame, type Listed, listInterfaces } from "./interface.ts";
+
+/** State key: the interface that was found last, and for which addresses. */
+const STATE_KEY = "device";
 
 function bitsOf(address: string): string {
   const isVersion6 = address.includes(":");
@@ -32,7 +35,7 @@ function withoutLoopbackAliases({ name, addresses }: Listed): Listed {
 }
 
 /** The interfaces that have one of the addresses already, or else those whose subnets contain one. */
-export async function candidateDevices(run: Run, addresses: readonly Address[]): Promise<readonly string[]> {
+async function candidateDevices(run: Run, addresses: readonly Address[]): Promise<readonly string[]> {
   const interfaces = (await listInterfaces(run)).map(withoutLoopbackAliases);
   const holders = interfaces.filter((listed) =>
     listed.addresses.some((present) => addresses.some((address) => isSame(present, address))),
@@ -40,6 +43,21 @@ export async function candidateDevices(run: Run, addresses: readonly Address[]):
   if (holders.length > 0) return holders.map(({ name }) => name);
 
   return [...new Set(addresses.flatMap((address) => inSubnet(interfaces, address)))];
+}
+
+/** The same, or else the interface that was found last: a network manager may remove a subnet while its link has no carrier. */
+export async function rememberedDevices(
+  { run, state }: { readonly run: Run; readonly state: State },
+  addresses: readonly Address[],
+): Promise<readonly string[]> {
+  const [candidates, remembered = ""] = await Promise.all([candidateDevices(run, addresses), state.get(STATE_KEY)]);
+  const entryOf = (device: string): string => [device, ...addresses.map(({ local }) => local)].join(" ");
+
+  const [found] = candidates;
+  if (found === undefined) return remembered.split(" ", 1).filter((device) => entryOf(device) === remembered);
+
+  if (candidates.length === 1 && entryOf(found) !== remembered) await state.set(STATE_KEY, entryOf(found));
+  return candidates;
 }
 
 /** Throws unless there is exactly one. The error concerns this node only. */

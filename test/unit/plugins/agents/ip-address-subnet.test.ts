@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readAddresses } from "../../../../plugins/agents/ip-address/addresses.ts";
-import { candidateDevices, onlyDevice } from "../../../../plugins/agents/ip-address/subnet.ts";
+import { onlyDevice, rememberedDevices } from "../../../../plugins/agents/ip-address/subnet.ts";
 
 const INTERFACES = {
   lo: ["127.0.0.1/8", "192.0.2.80/32"],
@@ -14,16 +14,17 @@ const INTERFACES = {
   three: ["198.51.100.2/24"],
 };
 
-async function run() {
-  const listed = Object.entries(INTERFACES).map(([ifname, addresses]) => ({
+function listing(interfaces) {
+  const listed = Object.entries(interfaces).map(([ifname, addresses]) => ({
     ifname,
     addr_info: addresses.map((address) => ({ local: address.split("/")[0], prefixlen: Number(address.split("/")[1]) })),
   }));
   return { code: 0, stdout: JSON.stringify(listed), stderr: "" };
 }
 
-async function deviceOf(address: string): Promise<string> {
-  return onlyDevice(await candidateDevices(run, readAddresses(address, undefined)), address);
+async function deviceOf(address: string, interfaces = INTERFACES, state = new Map()): Promise<string> {
+  const run = async () => listing(interfaces);
+  return onlyDevice(await rememberedDevices({ run, state }, readAddresses(address, undefined)), address);
 }
 
 test("the narrowest subnet decides, unless an interface has the address already", async () => {
@@ -37,4 +38,13 @@ test("the narrowest subnet decides, unless an interface has the address already"
 test("no interface, or several, is an error of this node", async () => {
   for (const address of ["203.0.113.1", "2001:db9::1", "198.51.100.3", "10.1.0.2 192.0.2.9"])
     await assert.rejects(deviceOf(address), { code: "arguments" }, address);
+});
+
+test("an interface that has lost its subnet is remembered, for the same address only", async () => {
+  const state = new Map();
+  const dark = { ...INTERFACES, one: [] };
+  await deviceOf("192.0.2.9", INTERFACES, state);
+
+  assert.equal(await deviceOf("192.0.2.9", dark, state), "one");
+  await assert.rejects(deviceOf("203.0.113.1", dark, state), { code: "arguments" });
 });
