@@ -15,7 +15,7 @@ import type { Cancel, Source } from "../os/watch/source.ts";
 import { nodeState, transientPairs } from "../services/attributes/edits.ts";
 
 /** A loss counts after this long. Meanwhile the other nodes behind a rebooting switch report theirs. */
-export const LOSS_DELAY_MS = 200;
+export const LOSS_DELAY_MS = 150;
 /** A link is steady after it has had its carrier for this long. The time doubles with each loss that comes soon after the previous one. */
 export const FIRST_HOLD_MS = 10_000;
 const MAX_HOLD_MS = 300_000;

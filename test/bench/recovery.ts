@@ -21,7 +21,7 @@ const SETTLE_MS = 1_000;
 /** The fault comes at a random moment between two monitors. */
 const MONITOR_INTERVAL_MS = 10_000;
 /** Without an answer for this long, the fault counts as unnoticed. */
-const LIMIT_MS = 30_000;
+const LIMIT_MS = 15_000;
 
 async function connect(lab: Testbed): Promise<void> {
   await lab.sh(
@@ -36,8 +36,13 @@ async function connect(lab: Testbed): Promise<void> {
 
 const SITE: Site = { address: `${SUBNET}100`, device: "eth1", connect, tracksNginx: true };
 
+/** Each is compared with the peer that has the same layout. */
+const IN_GROUP = "Systole, nginx moves";
+const AS_CLONE = "Systole, nginx on all nodes";
+
 const CONTENDERS = {
-  Systole: (scope: Scope) => startSystole(scope, "group", DEFAULT_DETECTION_MS, SITE),
+  [IN_GROUP]: (scope: Scope) => startSystole(scope, "group", DEFAULT_DETECTION_MS, SITE),
+  [AS_CLONE]: (scope: Scope) => startSystole(scope, "clone", DEFAULT_DETECTION_MS, SITE),
   Pacemaker: (scope: Scope) => startPacemaker(scope, undefined, SITE),
   keepalived: (scope: Scope) => startKeepalived(scope, undefined, SITE),
 };
@@ -52,8 +57,9 @@ const FAULTS: readonly Fault[] = [
   {
     name: "Killed nginx",
     inject: (lab) => lab.sh(VICTIM, "kill -KILL $(pidof nginx)"),
-    // keepalived only moves the address.
-    heal: async (lab, product) => product === "keepalived" && (await lab.sh(VICTIM, "nginx")),
+    // keepalived only moves the address. A cleanup ends the backoff of repeated failures.
+    heal: (lab, product) =>
+      lab.sh(VICTIM, product === "keepalived" ? "nginx" : "crm_resource --cleanup; crm_resource --wait"),
   },
   {
     name: "Pulled service cable",
@@ -95,11 +101,11 @@ function format(gapsMs: readonly number[]): string {
 }
 
 function report(fault: Fault, gapsMs: ReadonlyMap<string, readonly number[]>): void {
-  const ours = median(gapsMs.get("Systole") ?? []);
   for (const [product, gaps] of gapsMs) console.log(`${fault.name}, ${product}: ${format(gaps)}`);
-  for (const [peer, gaps] of gapsMs) {
-    if (peer !== "Systole" && Number.isFinite(median(gaps)))
-      reportComparison({ name: fault.name, peer, ours, theirs: median(gaps), unit: "ms" });
+
+  for (const [peer, product] of Object.entries({ Pacemaker: IN_GROUP, keepalived: AS_CLONE })) {
+    const [ours, theirs] = [median(gapsMs.get(product) ?? []), median(gapsMs.get(peer) ?? [Infinity])];
+    if (Number.isFinite(theirs)) reportComparison({ name: fault.name, peer, ours, theirs, unit: "ms" });
   }
 }
 
@@ -110,7 +116,7 @@ export async function benchRecovery(options: readonly string[]): Promise<void> {
   const count = numberOption(options, "runs", 3);
 
   await withScope(async (scope) => {
-    const chosen = Object.entries(CONTENDERS).slice(0, isAlone ? 1 : undefined);
+    const chosen = Object.entries(CONTENDERS).slice(0, isAlone ? 2 : undefined);
     const started = await together(chosen.map(async ([product, start]) => ({ product, ...(await start(scope)) })));
 
     console.log(`Longest gap between answers, in ms: median (least to greatest) of ${count} runs.`);
@@ -119,8 +125,8 @@ export async function benchRecovery(options: readonly string[]): Promise<void> {
       const gapsMs = new Map(started.map(({ product }): [string, number[]] => [product, []]));
       for (let run = 1; run <= count; run += 1) {
         for (const { product, ...contender } of started) {
-          // Otherwise the runs would be a crash loop.
-          if (product === "Systole" && run % 4 === 0) await sleep(QUIET_MS + MONITOR_INTERVAL_MS);
+          // Otherwise the events would back off.
+          if (product === IN_GROUP && run % 4 === 0) await sleep(QUIET_MS + MONITOR_INTERVAL_MS);
           gapsMs.get(product)?.push(await measure(scope, contender, product, fault));
         }
       }

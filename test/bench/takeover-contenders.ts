@@ -153,7 +153,7 @@ export async function startPacemaker(scope: Scope, detectionMs?: number, site = 
 /** As is usual with keepalived, nginx runs on all machines all the time. Intervals below a second need VRRP 3, which counts hundredths. */
 export async function startKeepalived(scope: Scope, detectionMs?: number, site = ON_CLUSTER_LINK): Promise<Contender> {
   const lab = await startMachines(scope, "pacemaker", ["--no-pacemaker"], site);
-  const script = site.tracksNginx ? 'vrrp_script web {\nscript "/usr/bin/pidof nginx"\n}\n' : "";
+  const script = site.tracksNginx ? 'vrrp_script web {\nscript "/usr/bin/pgrep -x nginx"\n}\n' : "";
   const timing =
     detectionMs === undefined ? "" : `version 3\nadvert_int ${(detectionMs / VRRP_INTERVALS / 1_000).toFixed(2)}`;
   const launch = async (node: (typeof NODES)[number]): Promise<void> => {

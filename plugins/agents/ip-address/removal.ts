@@ -15,9 +15,9 @@ export async function removeAddresses(
   const isOwn = (present: Present): boolean => addresses.some((address) => isSame(present, address));
   // The kernel lists an address before those that depend on it.
   const own = found.addresses.filter(isOwn).reverse();
-  const hasVersion4 = own.some(({ local }) => !local.includes(":"));
+  const hasPrimary = own.some(({ local, secondary }) => !local.includes(":") && !secondary);
   // The setting stays: another resource may be stopping at the same time.
-  const problem = hasVersion4 ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
+  const problem = hasPrimary ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
   for (const present of own) await remove(run, present, device);
   if (problem === undefined) return;
   const left = (await readInterface(run, device))?.addresses ?? [];

@@ -82,7 +82,7 @@ test("a loss counts after a moment, and a return after a hold time", () => {
   const { published, runTo, toggle } = start();
   toggle(1_000, 5_000);
   runTo(100_000);
-  assert.deepEqual(published, ["1000 unsteady", "1200 down", "5000 unsteady", "15000 null"]);
+  assert.deepEqual(published, ["1000 unsteady", "1150 down", "5000 unsteady", "15000 null"]);
 });
 
 test("the hold time of a flapping link doubles, and starts over after a quiet minute", () => {

@@ -82,5 +82,6 @@ export async function monitorBusy(
   }
 
   await ctx.schedule.recheck(RECHECK_MS);
-  return { state: isPrimary ? "promoted" : "running", detail: "busy", degraded: `${message} ${ADVICE[kind]}` };
+  const detail = kind === "login" ? "login refused" : "busy";
+  return { state: isPrimary ? "promoted" : "running", detail, degraded: `${message} ${ADVICE[kind]}` };
 }
