@@ -40,6 +40,9 @@ function portsOf(url: string | undefined): string[] {
   return [port || (protocol === "https:" ? "443" : "80")];
 }
 
+/** The resources whose start no monitor has followed yet. */
+const starting = new Set<string>();
+
 export default defineResourceAgent({
   name: "process",
   summary: "Runs a program in the foreground and monitors it",
@@ -88,14 +91,19 @@ export default defineResourceAgent({
     write: ["{logFile}"],
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
-  // Nothing tells a program that leaves connections waiting from one that hangs.
-  monitor: (ctx) =>
-    serverState(
+  async monitor(ctx) {
+    const daemon = starting.delete(ctx.resource) ? await ctx.daemon.adopt() : undefined;
+    // Otherwise the start would wait for it until its timeout.
+    if (daemon?.ended !== undefined && daemon.leftBehind.length === 0) return { failed: daemon.ended, final: true };
+
+    // Nothing tells a program that leaves connections waiting from one that hangs.
+    return await serverState(
       ctx,
       ctx.params.readyUrl,
       async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, portsOf(ctx.params.readyUrl))),
-    ),
-  async start({ daemon, fetch, params, remainingMs, sleep }) {
+    );
+  },
+  async start({ daemon, fetch, params, remainingMs, resource, sleep }) {
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
       env: readEnvironment(params.environment),
@@ -105,8 +113,10 @@ export default defineResourceAgent({
       ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
     });
     if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
+    starting.add(resource);
   },
-  async stop({ daemon, params }) {
+  async stop({ daemon, params, resource }) {
+    starting.delete(resource);
     const { stopSignal: signal, killAfter } = params;
     await daemon.stop({ signal, ...(killAfter === undefined ? {} : { graceMs: killAfter }) });
   },

@@ -10,6 +10,7 @@ import httpCheck from "../../plugins/agents/http-check.ts";
 import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
+import processAgent from "../../plugins/agents/process.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
@@ -93,6 +94,16 @@ test("http-check accepts only the expected response", async () => {
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
   assert.notEqual(await monitorWith(failing, { tries: 2 }), "running");
   assert.equal(await monitorWith(failing, { tries: 3 }), "running");
+});
+
+test("process fails its start at once if the program has exited already", async () => {
+  const world = createFakeWorld();
+  const params = { program: "server", arguments: [], directory: "/", environment: [], stopSignal: "SIGTERM" };
+  await processAgent.spec.start(world.context(params));
+  world.endDaemon("It ended");
+
+  assert.deepEqual(await processAgent.spec.monitor(world.context(params)), { failed: "It ended", final: true });
+  assert.equal(await processAgent.spec.monitor(world.context(params)), "stopped");
 });
 
 test("ping counts the reachable hosts, and removes its attribute", async () => {

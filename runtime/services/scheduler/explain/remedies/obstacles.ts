@@ -1,5 +1,5 @@
-// Obstacles that must not be configured away: a missing quorum or fence device, and a rule that waits for a ping result. The search gives advice for them
-// instead of a change.
+// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, and a rule that waits for a ping result. The search gives
+// advice for them instead of a change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
@@ -15,6 +15,7 @@ import {
 } from "../../../../model/cib/resources.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
+import { carrierAttribute } from "../../../../model/records/carrier.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
@@ -24,6 +25,7 @@ import type { ChangePart } from "./proposal.ts";
 
 /** The codes of the reasons whose texts are whole sentences. */
 export const OBSTACLES: ReadonlySet<string> = new Set([
+  "carrier",
   "fence-device-needed",
   "ping-failed",
   "ping-pending",
@@ -44,6 +46,29 @@ export function missingFenceDevice(cib: Element): Reason | undefined {
   const { fencingEnabled, haveWatchdog } = propertiesIn(configuration);
   if (!fencingEnabled || haveWatchdog || fenceDevicesOf(configuration).length > 0) return undefined;
   return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
+}
+
+/** For a virtual IP that runs elsewhere. A ban of the other nodes would move it, to where no client reaches it. */
+export function lostCarrier(
+  cib: Element,
+  plan: Schedule,
+  primitives: readonly string[],
+  node: string,
+): Reason | undefined {
+  const place = findAnyNode(cib, node);
+  if ("refused" in place) return undefined;
+
+  const state = childNamed(childNamed(cib, "status"), "node_state", place.id);
+  const values = nodeAttributes(configurationAt(cib, lastWritten(cib)), place.id, state);
+  const isElsewhere = (id: string) =>
+    byPrimitive(plan)
+      .get(id)
+      ?.placements.some((one) => (one.node ?? node) !== node);
+  const resource = primitives.find((id) => values.has(carrierAttribute(id)) && isElsewhere(id));
+  if (resource === undefined) return undefined;
+
+  const text = `${resource} needs a steady carrier on ${node}. Check the cable and the switch of ${node}.`;
+  return { code: "carrier", text, node, resource };
 }
 
 /** Undefined when the change deletes no rule about a ping result. */

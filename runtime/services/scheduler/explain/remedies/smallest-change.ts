@@ -14,7 +14,7 @@ import { type Effect, effectsOf, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
-import { missingFenceDevice, missingQuorum, pingObstacle } from "./obstacles.ts";
+import { lostCarrier, missingFenceDevice, missingQuorum, pingObstacle } from "./obstacles.ts";
 import type { ChangePart } from "./proposal.ts";
 
 export const MAX_TRIALS = 600;
@@ -84,10 +84,12 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   // A cleanup would hide the failure for which a node is being fenced, while the service may still run there.
   const fenced = fencedNodes(plan);
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal).filter(({ cleansUp }) => !fenced.has(cleansUp));
-  const obstacle = candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib);
+  const primitives = neighbours[0]?.primitives ?? [];
+  const obstacle =
+    lostCarrier(cib, plan, primitives, node) ?? (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
   if (obstacle !== undefined) return { none: obstacle };
 
-  const objective = { primitives: neighbours[0]?.primitives ?? [], node, goal };
+  const objective = { primitives, node, goal };
   let trialsLeft = maxTrials - 1;
   const trialOn = ({ cib: original, share }: Excerpt, known?: Schedule): Trial => {
     const planOf = (document: Element) => {

@@ -40,6 +40,13 @@ test("a ping rule is never offered for deletion", () => {
   }
 });
 
+test("a lost carrier is named, and no ban is offered against it", () => {
+  const dark = ["node n2", "resource-default follow-carrier=true", "score systole-carrier-web n1 down"];
+  const text = why(UNFENCED, ...dark, "ran web start n2 0");
+  assert.match(text, /Check the cable and the switch of n1/);
+  assert.doesNotMatch(text, /resource move/);
+});
+
 test("another constraint is to be reviewed before it is deleted", () => {
   assert.match(
     why(UNFENCED, RULE),
