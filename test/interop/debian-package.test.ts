@@ -217,7 +217,11 @@ test("the package depends on what the bundled plugins run", { skip: requires({ d
   const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
   // A machine without systemd or libvirt does not need their plugins either.
-  const optional: Readonly<Record<string, string>> = { systemctl: "systemd", virsh: "libvirt-clients" };
+  const optional: Readonly<Record<string, string>> = {
+    systemctl: "systemd",
+    journalctl: "systemd",
+    virsh: "libvirt-clients",
+  };
   for (const program of fixed) {
     const name = optional[program] ?? packageOf(program);
     assert.ok(name !== undefined, `${program} is not installed`);

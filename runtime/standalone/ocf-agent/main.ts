@@ -45,9 +45,15 @@ export async function runAgent(exported: Exported): Promise<never> {
   }
 }
 
+/** Pacemaker 2.1.5 does not escape a "<" that follows a character outside ASCII. It then misreads the result, and does not recover the service. */
+function printLine(text: string): void {
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  process.stderr.write(`${text.replaceAll("…", "...").replace(/[\u0080-\uffff]/g, escaped)}\n`);
+}
+
 /** Pacemaker shows the last such line in its status. */
 function printExitReason(reason: string): void {
-  if (reason !== "") process.stderr.write(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}\n`);
+  if (reason !== "") printLine(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}`);
 }
 
 async function perform({ name, agent }: Exported, wanted: string): Promise<number> {
@@ -122,7 +128,6 @@ function instanceDeps(name: string, nodeName: string) {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
-  const log = (text: string): void => void process.stderr.write(`${text}\n`);
   const record = openRecord(
     join(directory, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`),
   );
@@ -134,12 +139,12 @@ function instanceDeps(name: string, nodeName: string) {
     cluster,
     childEnvironment: {},
     limits: openLimits(() => undefined),
-    log: ({ level, text }) => (level === "debug" ? undefined : log(text)),
-    onEvent: ({ text }) => log(text),
+    log: ({ level, text }) => (level === "debug" ? undefined : printLine(text)),
+    onEvent: ({ text }) => printLine(text),
     onAttribute: cluster.setAttribute,
     replaceRecord: record.replace,
     // Pacemaker has no place for a report, and takes no request for an earlier monitor.
-    onReport: (_, report) => (report?.degraded === undefined ? undefined : log(`degraded: ${report.degraded}`)),
+    onReport: (_, report) => (report?.degraded === undefined ? undefined : printLine(`degraded: ${report.degraded}`)),
   };
   return { around, daemons };
 }
