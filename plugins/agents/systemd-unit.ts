@@ -187,7 +187,11 @@ export default defineResourceAgent({
         "arguments",
         `systemd starts ${unit} at each boot, so it could run on several nodes. Run: systemctl disable ${unit}`,
       );
-    await control(run, await unitOf(ctx).prepareStart());
+    await control(run, await unitOf(ctx).prepareStart()).catch(async (error: unknown) => {
+      // The unit's state says more than the job's result.
+      const { active, shown } = await readState(ctx);
+      throw active === "failed" ? new AgentError("generic", await unitOf(ctx).describeFailure(shown)) : error;
+    });
     await sleep(SETTLE_MS);
     let now = await readState(ctx);
     for (; now.active === "activating" || now.active === "deactivating"; now = await readState(ctx))
