@@ -341,7 +341,7 @@ test("an unused plugin has no process; it starts on first use, and stays", async
   const before = guests().length;
   await add(node);
   assert.deepEqual(node.host.status().used, []);
-  assert.equal(guests().length, before, "it was looked at, and ended");
+  await eventually(() => guests().length === before, "the process that described it has exited");
   const [verified] = await node.host.trust.verify();
   assert.equal(verified?.good, true);
   assert.match(JSON.stringify(verified?.findings), /can run here as agreed, and starts when it is first used/);
