@@ -72,6 +72,8 @@ export interface Notification {
   readonly stopping: readonly CloneInstance[];
   readonly promoting: readonly CloneInstance[];
   readonly demoting: readonly CloneInstance[];
+  /** Those of `demoting` whose virtual IP has lost its carrier. They may be unable to reach their replicas. Absent if there are none. */
+  readonly cutOff?: readonly CloneInstance[];
   /** Instances that ran before the changes, in any role. */
   readonly active: readonly CloneInstance[];
   /** Instances that were promoted before the changes. */

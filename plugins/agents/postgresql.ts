@@ -31,6 +31,7 @@ import { follow } from "./shared/postgresql/upstream.ts";
 import { vetoStop } from "./shared/postgresql/vetoes/stop.ts";
 import { releaseSenders, vetoSwitchover } from "./shared/postgresql/vetoes/switchover.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
+import { recordDemotionCause, takeLinkLoss } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { recordProbedPrimary } from "./shared/replication/primary.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
@@ -133,12 +134,29 @@ async function monitor(ctx: Ctx): Promise<Answer> {
   }
 }
 
-async function notifyPrimary(ctx: Ctx, { type, operation, promoting, demoting }: Notification): Promise<void> {
+async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void> {
+  const { type, operation, promoting, demoting } = notification;
   if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
   if (type !== "pre" || operation !== "demote" || !demoting.some(({ node }) => node === ctx.node)) return;
 
   await ctx.state.set(SUCCESSOR, promoting[0]?.node ?? "");
-  await releaseSenders(ctx);
+  // After a lost link, the demotion needs the result.
+  if (!(await recordDemotionCause(ctx, notification))) await releaseSenders(ctx, false);
+}
+
+async function demote(ctx: Ctx): Promise<void> {
+  if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
+  if (await isStandby(ctx)) return;
+  await checkManualPromotion(ctx);
+
+  const successor = await ctx.state.get(SUCCESSOR);
+  // A server that cannot be asked may be cut off. The shutdown still sends everything to the standbys that it reaches.
+  const isCutOff = (await takeLinkLoss(ctx)) && (await releaseSenders(ctx, true).catch(ignoreUnavailable)) !== false;
+  // A primary becomes a standby only by a restart.
+  await shutDown(ctx, { isUrgent: successor !== "", isCutOff });
+  await ctx.state.remove(SUCCESSOR);
+
+  await bringUp(ctx, !successor || successor === ctx.node || isCutOff);
 }
 
 async function notify(ctx: Ctx, notification: Notification): Promise<void> {
@@ -177,7 +195,7 @@ export default defineResourceAgent({
     if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
   },
   async stop(ctx) {
-    await shutDown(ctx, false);
+    await shutDown(ctx);
     await clearJob(ctx);
     await withdraw(ctx);
   },
@@ -192,17 +210,7 @@ export default defineResourceAgent({
       if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
       await promote(ctx, reading);
     },
-    async demote(ctx) {
-      if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
-      if (await isStandby(ctx)) return;
-      await checkManualPromotion(ctx);
-
-      const successor = await ctx.state.get(SUCCESSOR);
-      // A primary becomes a standby only by a restart.
-      await shutDown(ctx, successor !== "");
-      await ctx.state.remove(SUCCESSOR);
-      await bringUp(ctx, !successor || successor === ctx.node);
-    },
+    demote,
     veto: vetoSwitchover,
     vetoStop,
   },

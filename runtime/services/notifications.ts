@@ -27,6 +27,8 @@ export function notificationOf(call: AgentCall): Notification | undefined {
   if (type !== "pre" && type !== "post") return undefined;
   if (operation !== "start" && operation !== "stop" && operation !== "promote" && operation !== "demote")
     return undefined;
+
+  const cutOff = instancesIn(call, "cut_off");
   return {
     type,
     operation,
@@ -36,6 +38,7 @@ export function notificationOf(call: AgentCall): Notification | undefined {
     demoting: instancesIn(call, "demote"),
     active: instancesIn(call, "active"),
     promoted: instancesIn(call, "promoted"),
+    ...(cutOff.length === 0 ? {} : { cutOff }),
     meta: call.meta,
   };
 }

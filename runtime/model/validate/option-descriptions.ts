@@ -112,10 +112,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "container-attribute-target": IGNORED,
   critical: option("When it fails, the resources grouped or colocated with it move too.", "true"),
   "failure-timeout": option("Failures expire after this time; 0: never.", "0"),
-  "follow-carrier": option(
-    "For a virtual IP: it prefers the nodes on which its link has a carrier. For a promotable clone: its primary may follow such an address.",
-    "false",
-  ),
+  "follow-carrier": option("For a virtual IP: it prefers the nodes on which its link has a carrier.", "false"),
   "globally-unique": option("For a clone: the instances do different things.", "false"),
   interleave: option("For a clone: an instance waits only for what it needs on its own node.", "false"),
   "is-managed": option("The cluster starts and stops it (systole resource manage).", "true"),

@@ -146,6 +146,7 @@ export const permissions = {
     "{dataDirectory}/standby.signal",
     "{dataDirectory}/recovery.signal",
     "{dataDirectory}/backup_label",
+    "{dataDirectory}/*.history",
     "{dataDirectory}/global/pg_control",
     "{dataDirectory}/postmaster.pid",
     "/proc/*/status",

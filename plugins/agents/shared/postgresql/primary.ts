@@ -2,6 +2,7 @@
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
+import { recordCutOff } from "../replication/link-loss.ts";
 import { closeRecord, type Measurement, measure, supervise } from "../replication/primary.ts";
 import { readRecord } from "../replication/record.ts";
 import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
@@ -16,6 +17,7 @@ import { sql } from "./session.ts";
 import { reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { dropSlotsBeyondSql } from "./slots.ts";
+import { recordForks } from "./timelines.ts";
 
 /** WAL that a slot may retain for an absent standby, unless `max_slot_wal_keep_size` is set. That setting would also bind the slots of backups. */
 const MAX_HELD_BYTES = 4 * 1024 ** 3;
@@ -48,6 +50,7 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   if (record?.primary !== ctx.node) return report;
 
   await clearManualPromotion(ctx);
+  await recordForks(ctx, reading);
   await releaseWal(ctx, reading);
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
@@ -62,8 +65,8 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   return degraded === "" ? report : { ...report, degraded };
 }
 
-/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint. */
-export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
+/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint, unless the primary `isCutOff`. */
+export async function shutDown(ctx: Ctx, { isUrgent = false, isCutOff = false } = {}): Promise<void> {
   // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasServing = await isServing(ctx).catch(() => false);
   await stopServer(ctx, isUrgent);
@@ -71,7 +74,8 @@ export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
     if (!wasServing || (await readRecord(ctx.record))?.primary !== ctx.node || (await isStandby(ctx))) return;
     const control = await readControl(ctx);
     const { history, offset } = control.checkpoint;
-    if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
+    if (isCutOff) await recordCutOff(ctx, history);
+    else if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
   } catch (error) {
     // The server has stopped, and a failed stop would fence the node.
     ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);

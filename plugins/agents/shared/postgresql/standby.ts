@@ -30,6 +30,7 @@ import { isRestored, trustData } from "./restored.ts";
 import { sql } from "./session.ts";
 import { createSlotsSql, DROP_SLOTS, dropSlotsSql, slotOf } from "./slots.ts";
 import { bringUp } from "./startup.ts";
+import { recordForks } from "./timelines.ts";
 import { advanceWal, diagnose, follow } from "./upstream.ts";
 
 /** Twice the `wal_retrieve_retry_interval` that the agent sets. */
@@ -149,8 +150,10 @@ export async function monitorFollower(
   const replayed = { ...positionOf(reading), offset: reading.applied };
   const isStreaming = reading.isStreaming && !isNew;
   await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
-  if (await isLegacy(ctx, primary))
+  if (await isLegacy(ctx, primary)) {
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
+    if (isStreaming) await recordForks(ctx, reading);
+  }
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
   const record = await readRecord(ctx.record);

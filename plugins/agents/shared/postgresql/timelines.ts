@@ -1,12 +1,13 @@
 // Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost primary may have used one that never arrived
 // here. So the record keeps where each timeline forked, which is all that its history file says.
 
+import { AgentError } from "systole/sdk";
 import { readPeers } from "../replication/peers.ts";
-import type { Fork, ReplicationRecord } from "../replication/record.ts";
+import { type Fork, type Position, type ReplicationRecord, readRecord, updateRecord } from "../replication/record.ts";
 import { listWalFiles } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql, walFileSql } from "./session.ts";
-import { FIRST_HISTORY, formatHistory, historyOf, timelineOf } from "./wal.ts";
+import { FIRST_HISTORY, formatHistory, historyOf, parseHistory, timelineOf } from "./wal.ts";
 
 /** State key: the timelines whose files were written for a promotion that may not have happened. */
 const RESTORED_HISTORIES = "restored-histories";
@@ -39,7 +40,25 @@ function readHistory(ctx: Ctx, history: string, node?: string): Promise<string> 
   return sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`, node);
 }
 
-/** Empty if nobody knows it: an earlier release or an operator has begun that timeline, and its nodes are gone. */
+/** Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand or by an earlier release. */
+export async function recordForks(ctx: Ctx, { database, history }: Pick<Position, "database" | "history">) {
+  const isLacking = (record: ReplicationRecord | undefined): record is ReplicationRecord =>
+    record?.database === database &&
+    record.history === history &&
+    !forksOf(record, database).some((fork) => fork.history === history);
+  if (history === FIRST_HISTORY || !isLacking(await readRecord(ctx.record))) return;
+
+  const ancestors = parseHistory(await readHistory(ctx, history));
+  const found = ancestors.map((parent, index) => ({ history: ancestors[index + 1]?.history ?? history, parent }));
+  await updateRecord(ctx.record, (record) => {
+    if (!isLacking(record)) return undefined;
+    const others = (record.forks ?? []).filter((known) => found.every((fork) => fork.history !== known.history));
+    const forks = [...others, ...found].sort((one, other) => (one.history < other.history ? -1 : 1));
+    return { ...record, forks: forks.slice(-MAX_FORKS) };
+  });
+}
+
+/** From the record, from another node, or from the operator. */
 async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): Promise<string> {
   const fork = forks.findLast((one) => one.history === history);
   if (fork !== undefined) return formatHistory(await readHistory(ctx, fork.parent.history), fork.parent);
@@ -48,10 +67,14 @@ async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): P
     const text = await readHistory(ctx, history, node).catch(() => "");
     if (text !== "") return `${text}\n`;
   }
-  ctx.log.warn(
-    `No node has ${history}.history, so an empty file reserves that timeline. If the WAL archive lacks it too, take a new base backup.`,
+
+  const path = `${ctx.params.dataDirectory}/${history}.history`;
+  const supplied = await ctx.fs.readText(path);
+  if (supplied !== undefined) return supplied;
+  throw new AgentError(
+    "generic",
+    `Not promoted: no running node has ${history}.history, so this promotion would use that timeline again. Copy the file from the WAL archive or from a backup to ${path}.`,
   );
-  return "";
 }
 
 /** Writes the history files between two timelines, and resolves with their names. The server must be pinned to its timeline, or it would follow them. */

@@ -14,6 +14,13 @@ export async function configured({ fs, params }: Ctx, name: string): Promise<str
   return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
 }
 
+/** Undefined unless the configuration file names an absolute `dir`. */
+export async function appendOnlyPaths(ctx: Ctx): Promise<{ directory: string; manifest: string } | undefined> {
+  const directory = `${await configured(ctx, "dir")}/${(await configured(ctx, "appenddirname")) ?? "appendonlydir"}`;
+  const manifest = `${directory}/${(await configured(ctx, "appendfilename")) ?? "appendonly.aof"}.manifest`;
+  return directory.startsWith("/") ? { directory, manifest } : undefined;
+}
+
 export function keptName(path: string, time: Date): string {
   return `${path}.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
 }
@@ -40,11 +47,10 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
 }
 
 /** Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every snapshot. They run at a low priority. */
-async function isDamaged(ctx: Ctx, directory: string): Promise<boolean> {
+async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise<boolean> {
   const { program, user } = ctx.params;
   const options = { user, allowFailure: true };
   const prefix = program.endsWith("-server") ? program.replace(/-server$/, "") : "redis";
-  const manifest = `${directory}/${(await configured(ctx, "appendfilename")) ?? "appendonly.aof"}.manifest`;
   const { stdout } = await ctx.run("cat", [manifest], options);
 
   // The last file is the likeliest, and usually small.
@@ -61,12 +67,13 @@ async function isDamaged(ctx: Ctx, directory: string): Promise<boolean> {
  */
 export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
   const primary = await primaryToCopy(ctx);
-  const path = `${await configured(ctx, "dir")}/${(await configured(ctx, "appenddirname")) ?? "appendonlydir"}`;
-  if (primary === undefined || !path.startsWith("/")) return false;
+  const paths = await appendOnlyPaths(ctx);
+  if (primary === undefined || paths === undefined) return false;
 
+  const { directory: path, manifest } = paths;
   const options = { user: ctx.params.user, allowFailure: true };
   const size = await ctx.run("du", ["-sb", path], options);
-  if (size.code !== 0 || !(await isDamaged(ctx, path))) return false;
+  if (size.code !== 0 || !(await isDamaged(ctx, path, manifest))) return false;
 
   const [blocks = 0, blockBytes = 0] = (await ctx.run("stat", ["-f", "-c", "%a %S", path], options)).stdout.split(" ");
   if (Number(blocks) * Number(blockBytes) < Number.parseInt(size.stdout, 10))

@@ -3,6 +3,7 @@
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { claimPrimary, isManuallyPromoted, recordManualPromotion, SCORES } from "../replication/election.ts";
 import { recordHighWater } from "../replication/follower.ts";
+import { reachesNoReplica, recordCutOff, takeLinkLoss } from "../replication/link-loss.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
 import {
@@ -14,6 +15,7 @@ import {
   supervise,
 } from "../replication/primary.ts";
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
+import { recordFileSize } from "./append-only.ts";
 import { type Command, type Connection, errorCode } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
@@ -87,10 +89,14 @@ async function storeMarker(
 }
 
 async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<void> {
-  const isError = !(await storeMarker(redis, nextMarker(reading, position)));
-  const { marker, hasKeys, hasAppendOnlyFile } = reading;
+  const next = nextMarker(reading, position);
+  const isError = !(await storeMarker(redis, next));
+  if (!isError) await recordFileSize(ctx, reading, next);
+
+  const { marker, hasKeys, appendOnlyFile } = reading;
   // After a crash, a snapshot without a marker would count as a foreign database.
-  if (!isError && marker === undefined && hasKeys && !hasAppendOnlyFile) await redis.attempt("BGSAVE", "SCHEDULE");
+  if (!isError && marker === undefined && hasKeys && appendOnlyFile === undefined)
+    await redis.attempt("BGSAVE", "SCHEDULE");
   await recordMembership(ctx, !isError || marker !== undefined);
   // The new marker may not be on the disk yet.
   await recordHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
@@ -157,7 +163,7 @@ export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Pro
   if (!isRecorded && !(await isManuallyPromoted(ctx, record)))
     // This fails without quorum, and the demotion must continue.
     await monitorPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
-  await stepDown(ctx, redis);
+  await stepDown(ctx, redis, await takeLinkLoss(ctx));
 }
 
 /** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
@@ -168,7 +174,7 @@ export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: 
 }
 
 /** Pauses writes, lets the replicas catch up, and records the final offset. */
-async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
+async function stepDown(ctx: Ctx, redis: Connection, isLinkLost = false): Promise<void> {
   const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
   await redis.call(...pause);
   const paused = await read(redis);
@@ -180,9 +186,11 @@ async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const isCopy = isManual && paused.isUnwritten;
   if (isManual && !isCopy) await recordManualPromotion(ctx);
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
-  await measurePrimary(ctx, redis, await read(redis));
+  const measurement = await measurePrimary(ctx, redis, await read(redis));
+
   await redis.call(...replicaOf(ctx, undefined));
   await recordPhase(ctx, "replica");
   await redis.call("CLIENT", "UNPAUSE");
-  await closeRecord(ctx, end.history, end.offset);
+  if (isLinkLost && reachesNoReplica(measurement)) await recordCutOff(ctx, end.history);
+  else await closeRecord(ctx, end.history, end.offset);
 }

@@ -4,6 +4,7 @@ import { AgentError } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { type Position, readRecord } from "../replication/record.ts";
+import { type AppendOnlyFile, positionAfter } from "./append-only.ts";
 import { type Command, type Connection, errorCode, expectSuccess, withConnection } from "./client.ts";
 import { createRuntimeDirectories } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -30,7 +31,7 @@ export interface Reading extends Data {
   readonly hasBacklog: boolean;
   /** For a primary: it has written nothing since it was a replica. */
   readonly isUnwritten: boolean;
-  readonly hasAppendOnlyFile: boolean;
+  readonly appendOnlyFile: AppendOnlyFile | undefined;
   readonly canPersist: boolean;
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
 }
@@ -79,12 +80,14 @@ export function infoValue(info: string, name: string): string {
 export async function read(redis: Connection): Promise<Reading> {
   // The marker comes first: if a full copy arrives in between, the older marker understates the position.
   const marker = await readMarker(redis);
+  const readAtMs = Date.now();
   const info = await redis.call("INFO");
   const value = (name: string): string => infoValue(info, name);
   const isPrimary = value("role") === "master";
   const offset = Number(value(isPrimary ? "master_repl_offset" : "slave_repl_offset"));
   const isLoading = value("loading") === "1";
   const hasKeys = /^db\d+:keys=[1-9]/m.test(info);
+  const bytes = Number(value("aof_current_size")) + Number(value("aof_buffer_length"));
   const replicas = [...info.matchAll(/^slave\d+:ip=([^,]*),.*state=online,offset=([1-9]\d*)/gm)];
   return {
     isPrimary,
@@ -101,7 +104,7 @@ export async function read(redis: Connection): Promise<Reading> {
     copiedBytes: value("master_sync_in_progress") === "1" ? Number(value("master_sync_read_bytes")) : undefined,
     hasBacklog: value("repl_backlog_active") === "1",
     isUnwritten: offset === Number(value("second_repl_offset")) - 1,
-    hasAppendOnlyFile: value("aof_enabled") === "1",
+    appendOnlyFile: value("aof_enabled") === "1" ? { bytes, readAtMs } : undefined,
     canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
     replicas: replicas.map(([, address = "", acknowledged]) => ({ address, offset: Number(acknowledged) })),
   };
@@ -141,5 +144,8 @@ export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position 
   // Release 5ee2072 recorded a generation on each node that had replicated.
   const generation = await ctx.state.get("generation");
   const isUnmarkedCopy = marked === undefined ? generation !== undefined : marked === "false";
-  return detachedPosition(reading, await readRecord(ctx.record), isUnmarkedCopy ? Number(generation ?? 0) : undefined);
+  const record = await readRecord(ctx.record);
+
+  const position = detachedPosition(reading, record, isUnmarkedCopy ? Number(generation ?? 0) : undefined);
+  return position !== undefined && position === reading.marker ? await positionAfter(ctx, position, reading) : position;
 }

@@ -15,13 +15,15 @@ import {
   readPeers,
 } from "./peers.ts";
 import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
-import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
+import { competitorsOf, firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
 
 /** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
 export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
 
 /** Short, since it delays every failover. Later monitors take late positions into account. */
 const PEERS_TIMEOUT_MS = 1_000;
+/** How long a cut-off primary leaves the role to its replicas. */
+const YIELD_MS = 10_000;
 /** State key in which release 5ee2072 counted promotions. Read-only. */
 const LEGACY_GENERATION = "generation";
 /** State key for an operator's choice before the first promotion, when there is no record yet. */
@@ -96,7 +98,11 @@ async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, o
   const ahead = peers.find(({ legacy }) => (legacy?.generation ?? 0) > term);
   if (ahead !== undefined)
     return { refusal: { code: "old-history", reason: `the data on ${ahead.node} is newer` }, newer: undefined };
-  if (record !== undefined) return { refusal: refusalOf(record, ctx.node, all), newer };
+  if (record !== undefined) {
+    const refusal = refusalOf(record, ctx.node, all);
+    return { refusal, newer: refusal === undefined ? newerThan(record, own, competitorsOf(record, all)) : newer };
+  }
+
   const offline = await offlineNodes(ctx);
   const silent = peers.filter(({ node, notice }) => notice?.role === "replica" && !all.has(node));
   return { refusal: firstRefusalOf(own, all, nodeSet([...offline, ...silent.map(({ node }) => node)])), newer };
@@ -124,6 +130,15 @@ export async function publishUnfit(ctx: Instance): Promise<void> {
   await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
 }
 
+/** Whether this is a cut-off primary that a replica may be about to succeed. Its score would otherwise win before theirs are known. */
+async function isYielding(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
+  if (record?.primary !== ctx.node || record.cutOffAtMs === undefined) return false;
+  if (Math.abs(Date.now() - record.cutOffAtMs) > YIELD_MS) return false;
+
+  const { qualified, undecided } = await prospects(ctx);
+  return qualified.length + undecided.length > 0;
+}
+
 export interface Candidacy {
   /** A promotion is about to begin. */
   readonly isImminent: boolean;
@@ -147,7 +162,7 @@ export async function standForElection(
   const verdict = await verdictOf(ctx, record, own);
   const best = record?.primary === ctx.node ? SCORES.lastPrimary : SCORES.replica;
   const able = verdict.newer !== undefined ? SCORES.older : penalty > 0 ? SCORES.replica - penalty : best;
-  const score = verdict.refusal !== undefined || !isAble ? SCORES.never : able;
+  const score = verdict.refusal !== undefined || !isAble || (await isYielding(ctx, record)) ? SCORES.never : able;
   await ctx.promotionScore(score);
   if (isImminent && score !== best) await publish(ctx, { role: "replica", term, position: own, score });
   return verdict;
@@ -197,6 +212,14 @@ export interface PromotionTerms {
   readonly details?: Partial<Pick<ReplicationRecord, "parent" | "floor" | "forks" | "isUnverified">>;
 }
 
+/** The replicas that stay in sync. A primary that returns has outrun those that lack its last writes: they may have been cut off for any time. */
+async function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, peers: readonly Peer[]) {
+  if (record.primary !== ctx.node) return record.inSync;
+
+  const all = await positionsOf(ctx, record, own, peers);
+  return record.inSync.filter((node) => reachOf(record, all.get(node)) >= reachOf(record, own));
+}
+
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
 export async function claimPrimary(ctx: Instance, own: Position, terms: PromotionTerms): Promise<ReplicationRecord> {
   await endContact(ctx);
@@ -205,6 +228,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
     if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
+    const inSync = record === undefined ? [] : await inSyncAfter(ctx, record, own, peers);
     const manualHistory = (await isAccepted(ctx, record)) ? undefined : record?.manualHistory;
     // A manual promotion has used a history that the record does not know.
     const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
@@ -218,7 +242,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       parent: { history: own.history, offset: own.offset },
       floor: own.offset,
       isClosed: false,
-      inSync: followers.filter((node) => record?.inSync.includes(node)),
+      inSync: followers.filter((node) => inSync.includes(node)),
       acks: terms.acks,
       followers,
       joins: 0,

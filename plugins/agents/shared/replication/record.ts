@@ -42,6 +42,8 @@ const ReplicationRecord = Type.Object({
   isClosed: Type.Boolean(),
   /** As of that stop. */
   backlog: Type.Optional(ArchiveBacklog),
+  /** When the primary stepped down without reaching a replica, by its own clock. The rules for a crash apply, although its data is there. */
+  cutOffAtMs: Type.Optional(Type.Number()),
   /** The replicas that are within the lag limits. */
   inSync: Nodes,
   /** Replicas that left `inSync` in this term: when each was last caught up, and the primary's offset when it left. */

@@ -30,6 +30,11 @@ export function newerThan(record: ReplicationRecord | undefined, own: Position, 
   return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
 }
 
+/** The copies that a candidate competes with. A cut-off primary would outrank all replicas alike, and hide which of them is the newest. */
+export function competitorsOf(record: ReplicationRecord | undefined, all: Positions): Positions {
+  return record?.cutOffAtMs === undefined ? all : new Map([...all].filter(([node]) => node !== record.primary));
+}
+
 /** The bytes are a lower bound: the end of the primary's log is unknown. */
 function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions): string {
   const left = record.outOfSync?.find((one) => one.node === node);
@@ -65,7 +70,7 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
-  if (reachOn(primary) > reach) return lacks(reachOn(primary));
+  if (reachOn(primary) > reach && record.cutOffAtMs === undefined) return lacks(reachOn(primary));
   if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (acks === 0) return { code: "out-of-sync", reason: outOfSyncReason(record, node, all) };
   const absent = followers.filter((name) => !all.has(name));

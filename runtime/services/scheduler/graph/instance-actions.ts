@@ -130,7 +130,7 @@ export class InstanceActions {
 
   #notifyLists({ service, primitive }: Instance): Values | undefined {
     if (service.pool?.notify !== true || primitive.implicit !== undefined) return undefined;
-    const lists = this.#lists.get(service) ?? notifyLists(this.#cluster, this.#steps, service);
+    const lists = this.#lists.get(service) ?? notifyLists(this.#cluster, this.#placement, this.#steps, service);
     this.#lists.set(service, lists);
     return lists;
   }

@@ -7,6 +7,7 @@ import { announcedSteps, audienceOf } from "../chores/notifications.ts";
 import type { Cluster, TicketDependency } from "../compile/cluster.ts";
 import type { Role, Values } from "../define/definitions.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
+import type { Placement } from "../place/placement.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
 
 interface Entry {
@@ -14,7 +15,7 @@ interface Entry {
   readonly node: Node;
 }
 
-export function notifyLists(cluster: Cluster, steps: Steps, service: Service): Values {
+export function notifyLists(cluster: Cluster, { cutOff }: Placement, steps: Steps, service: Service): Values {
   const audience = audienceOf(service);
   const changes = announcedSteps(steps, audience);
   const active = flatMap(audience, (instance) =>
@@ -42,6 +43,9 @@ export function notifyLists(cluster: Cluster, steps: Steps, service: Service): V
   add("stop", flatMap(audience, ({ index }) => steps.paths[index]?.steps ?? []).filter(isListedStop));
   add("start", doing("start"));
   add("promote", doing("promote"));
+  // Pacemaker has no such list.
+  const cutOffSteps = doing("demote").filter(({ instance }) => cutOff.includes(instance));
+  if (cutOffSteps.length > 0) add("cut_off", cutOffSteps);
 
   const inactive = audience.filter((instance) => instance.active.length === 0);
   const hosts = cluster.nodes.map((node) => cluster.links.get(node)?.host?.active[0]?.node ?? node);

@@ -1,7 +1,7 @@
 // Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a carrier.
 //
-// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary would be demoted, the aversion gives
-// way by one step, until nothing is lost. So it cannot take the last node, whatever the constraints are.
+// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary that clients can reach would be
+// demoted, the aversion gives way by one step, until nothing is lost. So it cannot take the last node, whatever the constraints are.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
@@ -121,18 +121,33 @@ function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): Aversion
 
 type Assignments = ReadonlyMap<Instance, Assignment>;
 
-/** A switchover needs the link between primary and replica, which may be the one that is lost. Only the operator knows that it is not. */
-function mustStayPromoted({ active, primitive }: Instance): boolean {
-  return !primitive.settings.followsCarrier && active.some((fact) => fact.role === "Promoted" && isHealthy(fact));
+/** The healthy primaries that only `trial` demotes. */
+function demotedBy({ instances }: Cluster, plain: Assignments, trial: Assignments): Instance[] {
+  return instances.filter(
+    (instance) =>
+      isToBePromoted(plain.get(instance)) &&
+      !isToBePromoted(trial.get(instance)) &&
+      instance.active.some((fact) => fact.role === "Promoted" && isHealthy(fact)),
+  );
 }
 
-/** The services of which fewer instances run or are promoted in `trial`, or whose primary it demotes. */
-function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments): Set<Service> {
-  const isDemoted = (instance: Instance) => isToBePromoted(plain.get(instance)) && !isToBePromoted(trial.get(instance));
-  const losers = new Set(
-    instances.filter((one) => mustStayPromoted(one) && isDemoted(one)).map(({ service }) => service),
-  );
+/** Whether an address that is colocated with the instance is banned from its node, because its link is down. */
+function isCutOff(cluster: Cluster, { service, active }: Instance, banning: readonly Trial[]): boolean {
+  const connected = withColocated(cluster, new Set([service]));
+  return banning
+    .flatMap(({ aversions, step }) => aversions.filter((aversion) => termsOf(cluster, aversion, step).length > 0))
+    .some(
+      ({ why, node }) =>
+        why.kind === "carrier" &&
+        why.state === "down" &&
+        connected.has(why.instance.service) &&
+        active.some((fact) => fact.node === node),
+    );
+}
 
+/** The services of which fewer instances run or are promoted in `trial`. */
+function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments): Set<Service> {
+  const losers = new Set<Service>();
   for (const copies of groupBy(instances, ({ primitive }) => primitive).values()) {
     for (const counts of [isPlaced, isToBePromoted]) {
       const [before = [], after = []] = [plain, trial].map((all) => copies.filter((copy) => counts(all.get(copy))));
@@ -174,7 +189,7 @@ interface Trial {
 export function placeWithAversions<Result extends { readonly board: { readonly assignments: Assignments } }>(
   cluster: Cluster,
   placeWith: (terms: readonly AversionTerm[]) => Result,
-): Result {
+): Result & { readonly cutOff: readonly Instance[] } {
   const plain = placeWith([]);
   const byPrimitive = groupBy(aversionsOf(cluster), ({ instances }): Primitive | undefined => instances[0]?.primitive);
   const trials = [...byPrimitive.values()].map(
@@ -184,11 +199,13 @@ export function placeWithAversions<Result extends { readonly board: { readonly a
   for (;;) {
     const termsIn = ({ aversions, step }: Trial) => aversions.flatMap((aversion) => termsOf(cluster, aversion, step));
     const banning = trials.filter((trial) => termsIn(trial).length > 0);
-    if (banning.length === 0) return plain;
+    if (banning.length === 0) return { ...plain, cutOff: [] };
 
     const result = placeWith(banning.flatMap(termsIn));
     const losers = losersOf(cluster, plain.board.assignments, result.board.assignments);
-    if (losers.size === 0) return result;
+    const demoted = demotedBy(cluster, plain.board.assignments, result.board.assignments);
+    for (const primary of demoted) if (!isCutOff(cluster, primary, banning)) losers.add(primary.service);
+    if (losers.size === 0) return { ...result, cutOff: demoted };
 
     // The nearest suspects first. Through capacities, any move can displace any resource.
     const among = (services: ReadonlySet<Service>) => banning.filter(({ service }) => service && services.has(service));

@@ -25,14 +25,15 @@ interface Round {
 }
 
 export function place(cluster: Cluster): Placement {
-  const { board, precedence } = placeWithAversions(cluster, (aversions) => placeAll(cluster, aversions));
+  const { board, precedence, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, aversions));
 
   const assignments = cluster.instances.map((instance) => {
     const assignment = board.assignments.get(instance) ?? NOWHERE;
     if (isHalted(cluster)) return unchanged(instance, assignment);
     return cluster.quorate ? assignment : withoutQuorum(cluster, instance, assignment);
   });
-  return { assignments, sequence: [...board.assignments.keys()], precedence, problems: placementProblems(board) };
+  const sequence = [...board.assignments.keys()];
+  return { assignments, sequence, precedence, cutOff, problems: placementProblems(board) };
 }
 
 /** In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round. */

@@ -97,5 +97,7 @@ export interface Placement {
   readonly sequence: readonly Instance[];
   /** The services by priority and, where capacity counts, by their claim to it. */
   readonly precedence: readonly Service[];
+  /** The primaries that are demoted because the link to their clients is down. */
+  readonly cutOff: readonly Instance[];
   readonly problems: readonly Problem[];
 }

@@ -1,0 +1,48 @@
+// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor, but the file grows by the same commands as the
+// replication stream. So the bytes after the marker are a lower bound of what the primary wrote since: only pings and acknowledgements are not in the file.
+
+import type { Position } from "../replication/record.ts";
+import { appendOnlyPaths } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+
+/** State key: the last marker that this node wrote, the file's size at its offset, and the time in seconds. */
+const MARKED_SIZE = "marked-size";
+
+export interface AppendOnlyFile {
+  /** Of all its parts, with what the server has yet to write. */
+  readonly bytes: number;
+  /** Taken before the size. */
+  readonly readAtMs: number;
+}
+
+interface Server {
+  readonly appendOnlyFile: AppendOnlyFile | undefined;
+  readonly hasBacklog: boolean;
+}
+
+/** Called after the primary has written a marker for this reading. */
+export async function recordFileSize({ state }: Ctx, server: Server, { history, offset }: Position): Promise<void> {
+  // Without a backlog, the offset does not count bytes.
+  if (server.appendOnlyFile === undefined || !server.hasBacklog) return;
+  const { bytes, readAtMs } = server.appendOnlyFile;
+  await state.set(MARKED_SIZE, [history, offset, bytes, Math.floor(readAtMs / 1_000)].join(" "));
+}
+
+/** A rewrite changes the size, and the manifest. True if that is not known. */
+async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean> {
+  const manifest = (await appendOnlyPaths(ctx))?.manifest;
+  if (manifest === undefined) return true;
+
+  const { code, stdout } = await ctx.run("stat", ["-c", "%Y", manifest], { user: ctx.params.user, allowFailure: true });
+  return code !== 0 || Number(stdout) >= epochSeconds;
+}
+
+/** The position of a server that has restarted with this marker. */
+export async function positionAfter(ctx: Ctx, marker: Position, { appendOnlyFile }: Server): Promise<Position> {
+  const [history, offset, bytes, epochSeconds] = (await ctx.state.get(MARKED_SIZE))?.split(" ") ?? [];
+  if (appendOnlyFile === undefined || history !== marker.history || Number(offset) !== marker.offset) return marker;
+
+  const tailBytes = appendOnlyFile.bytes - Number(bytes);
+  if (tailBytes <= 0 || (await isRewrittenSince(ctx, Number(epochSeconds)))) return marker;
+  return { ...marker, offset: marker.offset + tailBytes };
+}
