@@ -77,8 +77,7 @@ function arrange(layout: Layout, { address, web }: Primitives): { resources: str
   if (layout === "group") return { resources: `<group id="site">${address}${web}</group>`, constraints: "" };
   return {
     resources: `${address}<clone id="web-clone">${web}</clone>`,
-    constraints: `<rsc_colocation id="address-with-web" rsc="address" with-rsc="web-clone" score="INFINITY"/>
-<rsc_order id="web-before-address" first="web-clone" then="address"/>`,
+    constraints: '<rsc_colocation id="address-with-web" rsc="address" with-rsc="web-clone" score="INFINITY"/>',
   };
 }
 

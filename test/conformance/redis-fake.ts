@@ -16,6 +16,8 @@ export interface FakeRedis {
   /** Unless it is "0", the memory is full. */
   maxMemory: string;
   keys: number;
+  /** The size of its append-only file, if it has one. */
+  fileBytes?: number;
   /** The code of the function library. */
   library: string;
   /** The acknowledged offsets of its replicas, by address. */
@@ -60,6 +62,8 @@ function info(redis: FakeRedis): string {
     `master_repl_offset:${redis.offset}`,
     `second_repl_offset:${redis.forkOffset + 1}`,
     `repl_backlog_active:${Number(redis.offset > 0)}`,
+    `aof_enabled:${Number(redis.fileBytes !== undefined)}`,
+    `aof_current_size:${redis.fileBytes}`,
     `db0:keys=${redis.keys},expires=0`,
   ].join("\r\n");
 }

@@ -23,8 +23,10 @@ export function twoNodes() {
   const inMaintenance = new Set<string>();
   const lostAtMs = new Map<string, number>();
   const params: { -readonly [Name in keyof Parameters]?: Parameters[Name] } = {};
+  const manifest = { changedAtMs: 0 };
+  const stat = () => ({ stdout: `${manifest.changedAtMs / 1_000}` });
   const nodeOf = (node: string) => {
-    const { world, redis } = redisWorld({ node, record, commands: { stat: () => ({ stdout: "0" }) } });
+    const { world, redis } = redisWorld({ node, record, commands: { stat } });
     const context = () => {
       const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
       const nodes = async () => [
@@ -79,7 +81,7 @@ export function twoNodes() {
     two.world.others.delete(one.node);
     two.redis.isStreaming = false;
   };
-  return { one, two, params, inMaintenance, lostAtMs, setPrimary, losePrimary, promote, replicate };
+  return { one, two, params, manifest, inMaintenance, lostAtMs, setPrimary, losePrimary, promote, replicate };
 }
 
 export async function replicating(renamed: readonly string[] = []) {

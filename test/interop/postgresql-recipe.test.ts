@@ -18,7 +18,7 @@ const DATA = "/var/lib/postgresql/15/main";
 const PSQL = "/usr/lib/postgresql/15/bin/psql";
 const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr 192.0.2.1-192.0.2.3 drop'`;
 
-test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
+test("the recipe of postgresql, a re-created standby, a pulled cable, a refused switchover and an accepted loss", {
   skip,
 }, async (t) => {
   const cluster = await recipeCluster(t);
@@ -51,6 +51,15 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await cluster.sh(one, "systole resource reinit db --node n3 --yes");
   await promotedOn(cluster, two, 3);
   await cluster.sh(three, `test -f ${DATA}.kept-*/mine`);
+
+  // Replication uses the same cable. Only n3 may get the address, because the next step moves it to n2.
+  await cluster.sh(one, "systole constraint add db-ip never-on n2 --id not-n2");
+  cluster.networks?.cable(one.id, "service", false);
+  await cluster.runs(two, "db-ip", (on) => on === "n3");
+  await eventually(() => sql("UPDATE patients SET id = 1").then(() => true), "a write without the cable");
+  cluster.networks?.cable(one.id, "service", true);
+  await cluster.sh(one, "systole constraint remove not-n2 --yes");
+  assert.equal((await promotedOn(cluster, two, 3)).name, "n3");
 
   await cluster.sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
   assert.equal((await promotedOn(cluster, one, 3)).name, "n2");

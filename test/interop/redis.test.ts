@@ -48,11 +48,11 @@ function redisIn(cluster: Cluster, cli = CLI) {
   return { answers, settled, others, crash };
 }
 
-test("the recipe of redis: a move under load, a restart of all servers, a damaged file, and a loss of power", {
+test("the recipe of redis: a move under load, a restart of all servers, a damaged file, a pulled cable, a crash, and a loss of power", {
   skip,
 }, async (t) => {
   const cluster = await recipeCluster(t);
-  const { answers, settled, others } = redisIn(cluster);
+  const { answers, settled, others, crash } = redisIn(cluster);
   await followRecipe(cluster, "docs/agents/redis.md");
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
@@ -80,9 +80,29 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   await answers(`-h 192.0.2.${damaged.id}`, "GET after", /kept/);
   await cluster.sh(damaged, "grep -q damage /var/lib/redis/appendonlydir.kept-*/*.incr.aof");
   await settled();
-  await cluster.powerOff(third);
-  await settled(others(third));
-  await answers(VIRTUAL_IP, "MGET before after", /^kept\nkept$/);
+
+  cluster.networks?.cable(third.id, "service", false);
+  const fourth = await settled(others(third));
+  await answers(VIRTUAL_IP, "SET unplugged kept", /OK/);
+  cluster.networks?.cable(third.id, "service", true);
+  assert.equal(await settled(), fourth);
+
+  // The write follows the last marker, and no replica gets it.
+  const block = (verb: string) =>
+    others(fourth)
+      .map(({ id }) => `ip route ${verb} blackhole 192.0.2.${id}`)
+      .join("; ");
+  await cluster.sh(fourth, `${block("add")}; ${CLI} SET unreplicated ${"k".repeat(999)}`);
+  const since = cluster.watch.events.length;
+  await crash(fourth);
+  await cluster.event("a promotion", since, { code: "promote-done", resource: "kv" });
+  await cluster.sh(fourth, block("del"));
+  await answers(VIRTUAL_IP, "STRLEN unreplicated", /^999$/);
+
+  const fifth = await settled();
+  await cluster.powerOff(fifth);
+  await settled(others(fifth));
+  await answers(VIRTUAL_IP, "MGET before after unplugged", /^kept\nkept\nkept$/);
 });
 
 test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a foreign database", {

@@ -71,6 +71,9 @@ test("each reason to refuse a promotion, and each way to qualify", () => {
     refusalOf({ ...RECORD, acks: 0, ...change }, "a", new Map(Object.entries(positions)))?.code;
   assert.equal(verdict({ inSync: ["a"] }, { a: at(5) }), undefined);
   assert.equal(verdict({ inSync: ["a"] }, { a: at(5), p: at(6) }), "behind", "the crashed primary's data is back");
+  assert.equal(verdict({ inSync: ["a"], cutOffAtMs: 1 }, { a: at(5), p: at(6) }), undefined);
+  assert.equal(verdict({ cutOffAtMs: 1 }, { a: at(5), p: at(6) }), "out-of-sync");
+  assert.equal(verdict({ cutOffAtMs: 1, acks: 1, followers: ["a", "b"] }, { a: at(5), p: at(6) }), "followers-absent");
   assert.equal(verdict({}, { a: at(5) }), "out-of-sync");
   assert.equal(verdict({}, { a: at(5), p: at(5) }), undefined);
   assert.equal(verdict({}, { a: at(5), p: at(6) }), "behind");

@@ -77,6 +77,31 @@ test("a promotion restores the history file of a lost primary, and its commits w
   assert.match(world.files.get("/data/postgresql.auto.conf") ?? "", /^synchronous_standby_names = 'ANY 1 /m);
 });
 
+test("a timeline that nobody knows is not invented: the promotion waits for its history file", async () => {
+  const { world, context, promote, stored } = instance({ history: "00000002", accepted: "node1" });
+  await assert.rejects(promote(), /\/data\/00000002\.history/);
+  assert.deepEqual(
+    [world.files.has("/data/pg_wal/00000002.history"), world.files.has("/data/standby.signal")],
+    [false, true],
+  );
+
+  await spec.stop(context());
+  world.files.set("/data/00000002.history", "1\t0/100\tat restore point\n");
+  await promote();
+  assert.equal(world.files.get("/data/pg_wal/00000002.history"), "1\t0/100\tat restore point\n");
+  assert.equal(stored().history, "00000003");
+});
+
+test("a primary adds its ancestry to a record that lacks it", async () => {
+  const { world, monitor, promote, stored } = instance(LOST);
+  await promote();
+  const { parent: _, forks: __, ...withoutAncestry } = stored();
+  world.record.value = JSON.stringify(withoutAncestry);
+
+  await monitor();
+  assert.deepEqual(stored().forks, [{ history: "00000003", parent: LOST.parent }]);
+});
+
 test("a failed promotion leaves no history file, and the node takes the timeline that it had claimed", async () => {
   const { world, answers, context, promote, stored } = instance(LOST);
   answers.set("pg_promote", { code: 1 });
@@ -153,6 +178,22 @@ test("a demoted primary rests, unless another node is about to be promoted", asy
     "sleep",
     "/bin/postgres",
   ]);
+});
+
+test("after a lost carrier, the record is closed only if a standby has confirmed the last write", async () => {
+  const recordAfter = async (confirmed: number) => {
+    const { world, context, promote, stored, changeReading } = stoppedPrimary();
+    await promote();
+    changeReading({ links: [{ node: "node2", offset: confirmed, isAcknowledging: true }] });
+    const cutOff = [{ instance: "resource1", node: "node1" }];
+    await spec.notify?.(context(), exampleNotification("pre", "demote", { demoting: cutOff, cutOff }));
+    world.server.control["Latest checkpoint location"] = "0/200";
+    await spec.promotion?.demote(context());
+    return [stored().isClosed, stored().floor, stored().cutOffAtMs !== undefined];
+  };
+
+  assert.deepEqual(await recordAfter(500), [true, 513, false]);
+  assert.deepEqual(await recordAfter(400), [false, 376, true]);
 });
 
 test("another database on the stopped primary's node, as after pg_upgrade, is promoted once that is accepted", async () => {

@@ -27,6 +27,12 @@ const call = (id: string, more: Readonly<Record<string, string>> = {}): AgentCal
   meta: { ...meta, ...more },
 });
 
+test("a primary that is cut off is listed, and otherwise the member is absent", () => {
+  const cutOff = { notify_cut_off_resource: "db:0", notify_cut_off_uname: "n1" };
+  assert.deepEqual(notificationOf(call("db", cutOff))?.cutOff, [{ instance: "db", node: "n1" }]);
+  assert.equal(Object.hasOwn(notificationOf(call("db")) ?? {}, "cutOff"), false);
+});
+
 test("lists name instances as they name themselves: with a number only where instances differ", () => {
   const plain = notificationOf(call("db"));
   assert.deepEqual(plain?.active, [

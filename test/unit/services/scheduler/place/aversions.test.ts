@@ -6,12 +6,18 @@ import { nextCrashes } from "../../../../../runtime/model/records/crash-loop.ts"
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { place } from "../../../../../runtime/services/scheduler/place/place.ts";
 import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
+import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+
+const OPTIONS = { nowEpochSeconds: 2_000_000, md5Hex };
+
+function cibOf(lines: readonly string[]) {
+  return cibFromLines(["nodes n1 n2 n3", "property stonith-enabled=false", ...lines].join("\n"));
+}
 
 /** The nodes of a primitive's instances; of a promotable one, those that are promoted. */
 function placed(id: string, ...lines: readonly string[]): string {
-  const cib = cibFromLines(["nodes n1 n2 n3", "property stonith-enabled=false", ...lines].join("\n"));
-  const cluster = readCluster(cib, { nowEpochSeconds: 2_000_000, md5Hex });
+  const cluster = readCluster(cibOf(lines), OPTIONS);
   const { assignments } = place(cluster);
 
   const own = assignments.filter((_, index) => cluster.instances[index]?.primitive.id === id);
@@ -120,17 +126,34 @@ test("an address without follow-carrier stays", () => {
   assert.equal(placed("ip", "primitive ip resource-stickiness=1", "ran ip start n1 0", ...carriers("down")), "n1");
 });
 
-test("a lost carrier takes the promoted role along only on request, and if another instance may have it", () => {
-  const running = ["ran db start n1 0", "ran db promote n1 0", "ran db start n2 0", "ran ip start n1 0"];
-  const address = ["primitive ip follow-carrier=true", "colocate ip with dbs INFINITY with-rsc-role=Promoted"];
-  const lines = [...DATABASE, ...address, ...running, ...carriers("down")];
+const PRIMARY_WITH_ADDRESS = [
+  "primitive db ocf:pacemaker:Stateful",
+  "clone dbs of db promotable=true notify=true",
+  "score master-db n1 100",
+  "primitive ip follow-carrier=true",
+  "colocate ip with dbs INFINITY with-rsc-role=Promoted",
+  ...["ran db start n1 0", "ran db promote n1 0", "ran db start n2 0"],
+];
+const CANDIDATE = "score master-db n2 10";
 
-  const nodesWith = (...more: string[]) => ["db", "ip"].map((id) => placed(id, ...lines, ...more));
-  const [request, candidate] = ["resource-default follow-carrier=true", "score master-db n2 10"];
+test("a lost carrier takes the promoted role along, if another instance may have it", () => {
+  const nodesWith = (...more: string[]) => ["db", "ip"].map((id) => placed(id, ...PRIMARY_WITH_ADDRESS, ...more));
 
-  assert.deepEqual(nodesWith(request), ["n1", "n1"]);
-  assert.deepEqual(nodesWith(candidate), ["n1", "n1"]);
-  assert.deepEqual(nodesWith(request, candidate), ["n2", "n2"]);
+  assert.deepEqual(nodesWith("ran ip start n1 0", ...carriers("down")), ["n1", "n1"]);
+  assert.deepEqual(nodesWith("ran ip start n1 0", ...carriers("down"), CANDIDATE), ["n2", "n2"]);
+  assert.deepEqual(nodesWith(...carriers("unsteady"), CANDIDATE), ["n1", "n1"]);
+  assert.deepEqual(nodesWith(...failed("ip", "n1"), ...crashes("ip", "n1"), CANDIDATE), ["n1", "n1"]);
+});
+
+test("notifications name a primary as cut off only if the lost carrier is why it is demoted", () => {
+  const listsWith = (...more: string[]) => {
+    const { graph } = schedule(cibOf([...PRIMARY_WITH_ADDRESS, "ran ip start n1 0", CANDIDATE, ...more]), OPTIONS);
+    const { attributes } = graph.synapses.find(({ action }) => action.operation === "notify")?.action ?? {};
+    return ["demote", "cut_off"].map((list) => attributes?.[`CRM_meta_notify_${list}_uname`]);
+  };
+
+  assert.deepEqual(listsWith(...carriers("down")), ["n1", "n1"]);
+  assert.deepEqual(listsWith(...carriers("down"), "location dbs on n1 -INFINITY"), ["n1", undefined]);
 });
 
 test("an address that cannot move does not hold back another", () => {
