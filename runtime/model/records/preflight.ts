@@ -1,0 +1,147 @@
+// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute. See docs/internals/preflight.md.
+//
+// A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that was checked, without any write.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { groupBy, isRecord } from "../../kernel/objects.ts";
+import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
+import type { Moment } from "../cib/moment.ts";
+import { parametersByNode } from "../cib/node-attributes.ts";
+import {
+  agentOf,
+  baseId,
+  type ConfiguredResource,
+  isResource,
+  primitivesOf,
+  readParameters,
+  readResource,
+} from "../cib/resources.ts";
+import { redactPasswordsInValue } from "../embedded-passwords.ts";
+import { oneLine } from "../one-line.ts";
+import { isSecretName } from "../values/secret-name.ts";
+import { compareText, sameText, tryParseJson } from "../values/text.ts";
+
+export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
+
+/** `reason` is one line that names neither the resource nor the node, such as "/usr/sbin/nginx does not exist." */
+export type Preflight =
+  | { readonly state: "ready" }
+  | { readonly state: "not-ready" | "unknown"; readonly reason: string };
+
+/** A primitive as one node would start it. */
+export interface Definition {
+  readonly resource: ConfiguredResource;
+  readonly parameters: ReadonlyMap<string, string>;
+}
+
+interface NodeResults {
+  /** The parameters whose values the fingerprints leave out. */
+  readonly secretNames: ReadonlySet<string>;
+  readonly byFingerprint: ReadonlyMap<string, Preflight>;
+}
+
+const NO_RESULTS: Preflight = {
+  state: "unknown",
+  reason: "The node reports no preflight checks: it is offline, has just started, or a node runs an earlier release.",
+};
+const NOT_CHECKED: Preflight = { state: "unknown", reason: "The node has not checked its current definition." };
+
+const MAX_REASON_CHARACTERS = 400;
+/** For all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays within the limit of an attribute. */
+const REASONS_CHARACTERS = 48 * 1024;
+const OMITTED_REASON = "The reason is left out, because too many resources have one.";
+
+/** All primitives by id, in document order. */
+export const primitivesById = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
+  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+  return new Map(primitives.map((primitive) => [primitive.id, primitive]));
+});
+
+export function definitionOn(cib: Element, resource: ConfiguredResource, node: string, moment: Moment): Definition {
+  const onNode = parametersByNode(cib, moment, resource)?.get(node);
+  return { resource, parameters: onNode ?? readParameters(resource, configurationAt(cib, moment).input) };
+}
+
+/** Secret values are left out: they could be guessed from it, and a redacted CIB must give the same result. */
+function fingerprintOf({ resource, parameters }: Definition, secretNames: ReadonlySet<string>): string {
+  const values = [...parameters]
+    .sort(([a], [b]) => compareText(a, b))
+    .map(([name, value]) => [name, secretNames.has(name) || isSecretName(name) ? "" : redactPasswordsInValue(value)]);
+  const text = JSON.stringify([resource.id, agentOf(resource), values]);
+
+  // Two polynomial hashes, modulo primes so small that every product is exact.
+  let [low, high] = [0, 0];
+  for (let at = 0; at < text.length; at += 1) {
+    low = (low * 65_599 + text.charCodeAt(at)) % 9_999_991;
+    high = (high * 92_821 + text.charCodeAt(at)) % 9_999_973;
+  }
+  return (high * 10_000_000 + low).toString(36);
+}
+
+/** The value of the attribute. Equal results give an equal text. `secretNames`: the parameters that agents declare secret. */
+export function preflightText(
+  results: readonly (readonly [Definition, Preflight])[],
+  secretNames: ReadonlySet<string>,
+): string {
+  const reasons = new Set<string>();
+  let room = REASONS_CHARACTERS;
+  const fitted = (whole: string): string => {
+    const reason = redactPasswordsInValue(oneLine(whole, MAX_REASON_CHARACTERS));
+    if (!reasons.has(reason)) room -= JSON.stringify({ state: "not-ready", reason, resources: "" }).length;
+    if (room >= 0) reasons.add(reason);
+    return reasons.has(reason) ? reason : OMITTED_REASON;
+  };
+
+  const entries = results.map(([definition, result]) => ({
+    result: result.state === "ready" ? result : { state: result.state, reason: fitted(result.reason) },
+    fingerprint: fingerprintOf(definition, secretNames),
+  }));
+  const groups = [...groupBy(entries, ({ result }) => JSON.stringify(result)).values()].map((group) => ({
+    ...group[0]?.result,
+    resources: group.map(({ fingerprint }) => fingerprint).join(" "),
+  }));
+  return JSON.stringify({ omitted: [...secretNames].sort(compareText), results: groups });
+}
+
+/** Anyone can set an attribute, so malformed members are dropped. */
+function parseResults(text: string | undefined): NodeResults | undefined {
+  const parsed = text === undefined ? undefined : tryParseJson(text);
+  if (!isRecord(parsed) || !Array.isArray(parsed["results"]) || !Array.isArray(parsed["omitted"])) return undefined;
+
+  const byFingerprint = new Map<string, Preflight>();
+  for (const { state, reason, resources } of parsed["results"].filter(isRecord)) {
+    const isProblem = (state === "not-ready" || state === "unknown") && typeof reason === "string";
+    if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
+    const result: Preflight = isProblem ? { state, reason: oneLine(reason) } : { state: "ready" };
+    for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
+  }
+  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint };
+}
+
+const resultsOfPair = new WeakMap<Element, NodeResults | undefined>();
+
+function resultsOf(cib: Element, node: string): NodeResults | undefined {
+  const states = childrenNamed(childNamed(cib, "status"), "node_state");
+  const state = states.find(({ attributes }) => sameText(attributes["uname"], node));
+  const pair = childNamed(state, "transient_attributes")
+    ?.children.flatMap((set) => set.children)
+    .find(({ attributes }) => attributes["name"] === PREFLIGHT_ATTRIBUTE);
+  if (pair === undefined) return undefined;
+
+  if (!resultsOfPair.has(pair)) resultsOfPair.set(pair, parseResults(pair.attributes["value"]));
+  return resultsOfPair.get(pair);
+}
+
+/**
+ * Whether a primitive (or a clone instance of one) could start on the node of that name. It is ready where it runs. It is unknown where the node has not
+ * checked its current definition: for a moment after a change, and on a node from which it is banned. Fence devices have no preflight.
+ */
+export function preflightOf(cib: Element, resource: string, node: string, moment: Moment): Preflight {
+  const results = resultsOf(cib, node);
+  if (results === undefined) return NO_RESULTS;
+
+  const primitive = primitivesById(configurationAt(cib, moment)).get(baseId(resource));
+  const fingerprint = primitive && fingerprintOf(definitionOn(cib, primitive, node, moment), results.secretNames);
+  return results.byFingerprint.get(fingerprint ?? "") ?? NOT_CHECKED;
+}
