@@ -2,6 +2,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { handoverConstraint } from "../../model/records/handover.ts";
@@ -138,11 +139,22 @@ export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep):
   if (kind === "restart") return { step, edit, after };
 
   const target = nodesOf("promote").find((one) => one !== node);
-  if (target === undefined) {
-    const text = `"${id}" cannot switch over from ${node}: no other instance may be promoted, or a constraint keeps the primary there. "systole resource why ${id}" says which. "systole resource clear" ends an earlier move.`;
-    throw refused("not-promotable", text);
-  }
+  if (target === undefined)
+    throw refused("not-promotable", `"${id}" cannot switch over from ${node}: ${whyNoSuccessor(now, subject, node)}`);
   return { step: { ...step, target }, edit, after };
+}
+
+function whyNoSuccessor(now: Snapshot, subject: Subject, primary: string): string {
+  const { id, clone, nodes } = subject;
+  const degradations = nodes.flatMap((node) => {
+    const reason = node === primary ? undefined : degradationOn(now, subject, node);
+    return reason === undefined ? [] : `It is degraded on ${node}. ${reason}`.trim();
+  });
+  if (degradations.length === nodes.length - 1) return `no replica can take over. ${degradations[0]}`;
+
+  if (moveConstraints(now.cib, clone).length > 0)
+    return `an earlier move or ban is in force. "systole resource clear ${clone}" ends it.`;
+  return `no other instance may be promoted. "systole resource why ${id}" says why.`;
 }
 
 function switchoverEdits({ cib, status }: Snapshot, clone: string, node: string): EditPlan {

@@ -23,7 +23,7 @@ export interface MoveOptions {
   readonly until?: string;
 }
 
-function ownConstraints(cib: Element, id: string): readonly Element[] {
+export function moveConstraints(cib: Element, id: string): readonly Element[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location").filter((location) => {
     const own = location.attributes["id"] ?? "";
@@ -49,7 +49,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   if (options.to !== undefined && options.from !== undefined) {
     return { refused: "A move goes to one node or away from one, not both. Give one of the two." };
   }
-  const own = ownConstraints(cib, resource);
+  const own = moveConstraints(cib, resource);
   if (options.to !== undefined) {
     const node = findAnyNode(cib, options.to);
     if ("refused" in node) return node;
@@ -175,7 +175,7 @@ export function activeNodes(resource: ResourceStatus | undefined, promoted: bool
 
 /** Deletes a resource's move constraints, optionally for one node only. */
 export function clearEdits(cib: Element, id: string, node?: string): EditResult {
-  const own = ownConstraints(cib, id).filter((location) => node === undefined || nodeOf(location) === node);
+  const own = moveConstraints(cib, id).filter((location) => node === undefined || nodeOf(location) === node);
   if (own.length === 0) {
     const place = findResource(cib, id);
     if ("refused" in place) return place;

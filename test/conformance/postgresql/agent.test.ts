@@ -279,7 +279,10 @@ test("a standby that refuses the agent is degraded, and is not promoted", async 
   await spec.start(context());
   await monitor();
   answers.set("'isPrimary'", { code: 2 });
-  assert.deepEqual([(await monitor()).detail, world.promotionScores.slice(-2)], ["busy", [100, -1_000_000]]);
+  assert.deepEqual(
+    [(await monitor()).detail, world.promotionScores.slice(-2)],
+    ["refuses the agent", [100, -1_000_000]],
+  );
 });
 
 test("a switchover is refused if the target would lack a standby or a logical slot", async () => {

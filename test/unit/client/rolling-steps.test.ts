@@ -73,6 +73,14 @@ test("a switchover overrides neither the agent's scores nor an operator's move",
     assert.throws(() => prepareStep(now, subject, SWITCHOVER), { code: "not-promotable" });
 });
 
+test("a refused switchover advises to clear a move only if there is one", () => {
+  const pin = `<rsc_location id="cli-prefer-dbs" rsc="dbs" role="Promoted" node="n1" score="INFINITY"/>`;
+  const [pinned, unable] = [pair("100", pin), pair("-INFINITY")];
+
+  assert.throws(() => prepareStep(pinned.now, pinned.subject, SWITCHOVER), /systole resource clear dbs/);
+  assert.throws(() => prepareStep(unable.now, unable.subject, SWITCHOVER), /^(?!.*resource clear).*resource why db/);
+});
+
 test("the constraint of a switchover whose command has died bans no node, shows in the status, and ends", () => {
   const { cluster, now, subject } = pair("100");
   const { step, edit } = prepareStep(now, subject, SWITCHOVER);

@@ -53,5 +53,9 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
 
   await ctx.schedule.recheck(RECHECK_MS);
   const degraded = `The server runs, but the agent cannot query it, so a failover may not be possible: ${error.message}`;
-  return { state: isPrimary ? "promoted" : "running", detail: "busy", degraded };
+  return {
+    state: isPrimary ? "promoted" : "running",
+    detail: error.kind === "refusing" ? "refuses the agent" : "busy",
+    degraded,
+  };
 }
