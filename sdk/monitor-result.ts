@@ -31,15 +31,20 @@ function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, 
 }
 
 function readReport(result: object, problems: string[]): ReportContent {
-  const { degraded, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...result };
-  if (Object.keys(unknown).length > 0) problems.push("it has members besides state, degraded, detail and figures");
-  const report: { degraded?: string; detail?: string } = {};
+  const { degraded, unavailable, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...result };
+  if (Object.keys(unknown).length > 0)
+    problems.push("it has members besides state, degraded, unavailable, detail and figures");
+  const report: { degraded?: string; unavailable?: string; detail?: string } = {};
   if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
   else if (degraded !== undefined) {
     problems.push("degraded is not a reason");
     // A warning without a reason is better than a green status.
     if (degraded !== null && degraded !== false && degraded !== "") report.degraded = "The agent gave no reason.";
   }
+  if (typeof unavailable === "string" && unavailable.trim() !== "") {
+    report.unavailable = unavailable;
+    report.degraded ??= unavailable;
+  } else if (unavailable !== undefined) problems.push("unavailable is not a reason");
   if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
   else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a text");
   return { ...report, ...readFigures(figures, problems) };

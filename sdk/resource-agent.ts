@@ -19,6 +19,11 @@ export interface ResourceReport {
   readonly state: "running" | "promoted";
   /** Set if the service works but needs attention: what is wrong and what to do. `status --check` warns until a monitor omits it. */
   readonly degraded?: string;
+  /**
+   * Set if the service runs but does not serve, such as a database whose commits hang: why, and what to do. The time counts as downtime, and the instance
+   * as degraded.
+   */
+  readonly unavailable?: string;
   /** A few words for the instance's line in `status`, such as "streaming" or "copying, 40%". */
   readonly detail?: string;
   /** At most 16 numbers for `status` and metrics, named in camelCase with the unit last: `lagBytes`, `lagMs`. */

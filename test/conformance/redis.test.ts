@@ -258,6 +258,17 @@ test("a primary at its memory limit is promoted again after a clean restart, and
   assert.equal(await one.isEligible(), true);
 });
 
+test("a primary is unavailable while it refuses writes", async () => {
+  const { one } = await replicating();
+  const unavailable = async () => {
+    const report = await spec.monitor(one.context());
+    return typeof report === "object" && "state" in report ? report.unavailable : assert.fail("no report");
+  };
+  assert.equal(await unavailable(), undefined);
+  one.redis.maxMemory = "8000";
+  assert.match((await unavailable()) ?? "", /maxmemory/);
+});
+
 test("a replica stays eligible when its primary was restarted by hand", async () => {
   const { two, losePrimary } = await replicating();
   Object.assign(two.redis, { replicationId: newReplicationId(), offset: 70 });

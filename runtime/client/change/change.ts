@@ -92,7 +92,7 @@ export class Change {
     );
     requireValid(after);
     const plan = planChange(before, after);
-    const interruptions = await estimateDowntime(this.#session, plan.actions);
+    const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions)];
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
@@ -192,7 +192,7 @@ export class Change {
     return async ({ before, after }) => {
       const actions = (await import("./plan.ts")).disruptions(before, after);
       if (actions.length === 0 || JSON.stringify(actions) === confirmed) return;
-      const interruptions = await estimateDowntime(this.#session, actions);
+      const interruptions = await estimateDowntime(this.#session, { before, after }, actions);
       if (!(await confirm({ actions, interruptions }))) throw refused("not-confirmed", "Nothing was changed.");
       confirmed = JSON.stringify(actions);
     };

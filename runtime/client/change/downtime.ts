@@ -1,52 +1,25 @@
-// Estimates the downtime of a plan from the durations of recent stops and starts. Services without a record get no estimate.
+// The downtime in the preview of a change. It comes from the estimator of what-if (what-if/interruptions.ts).
 
 import { baseId } from "../../model/cib/resources.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
 import type { Connection } from "../connection.ts";
+import type { CibPair, Interruption } from "./types.ts";
 
-const SINCE_MS = 90 * 86_400_000;
-/** The estimate is the median of this many recent operations. */
-const SAMPLES = 5;
-const EVENTS = 500;
-/** The node waits for the events of the others no longer than half of this. */
-const TIMEOUT_MS = 15_000;
-/** Actions that stop a service and start it again. */
-const INTERRUPTING: ReadonlySet<string> = new Set(["Move", "Restart", "Recover"]);
+/** Actions that end a role which is taken up again. */
+const INTERRUPTING = /^(?:Move|Restart|Recover|Demote|Re-promote)\b/;
 
-export interface Interruption {
-  readonly resource: string;
-  readonly durationMs: number;
-  /** The sample sizes. */
-  readonly stops: number;
-  readonly starts: number;
-}
-
+/** `actions`: those that the change adds to the plan. A service whose chain of steps is not on record gets no estimate. */
 export async function estimateDowntime(
   connection: Connection,
+  change: CibPair,
   actions: readonly PlannedAction[],
 ): Promise<readonly Interruption[]> {
-  const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => baseId(subject)))];
-  if (ids.length === 0) return [];
-  const now = Date.now();
-  const query = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
-  const { events } = await connection.call("events", query, { timeoutMs: TIMEOUT_MS });
-  return ids.flatMap((resource): Interruption[] => {
-    const last = (code: string): number[] =>
-      events
-        .filter((event) => event.code === code && baseId(event.resource ?? "") === resource)
-        .flatMap(({ durationMs }) => durationMs ?? [])
-        .slice(-SAMPLES);
-    const [stops, starts] = [last("stop-done"), last("start-done")];
-    const [stop, start] = [recentMedian(stops), recentMedian(starts)];
-    if (stop === undefined || start === undefined) return [];
-    return [{ resource, durationMs: Math.round(stop + start), stops: stops.length, starts: starts.length }];
-  });
-}
+  const ids = new Set(actions.filter(({ verb }) => INTERRUPTING.test(verb)).map(({ subject }) => baseId(subject)));
+  if (ids.size === 0) return [];
 
-/** The median of the last few values. */
-export function recentMedian(values: readonly number[]): number | undefined {
-  const recent = values.slice(-SAMPLES).sort((a, b) => a - b);
-  return recent[Math.floor(recent.length / 2)];
+  // The scheduler is large.
+  const { interruptionsOf } = await import("../what-if/interruptions.ts");
+  return (await interruptionsOf(connection, change)).filter(({ resource }) => ids.has(baseId(resource)));
 }
 
 /** "web: about 3 s of downtime (estimate)." */

@@ -32,12 +32,17 @@ export function settledCib(cib: Element): Element {
   return runTransition(cib, scheduleNow(cib).graph, { ...options, ...rules }).cib;
 }
 
-export function planChange(before: Element, after: Element): Plan {
+/** The plan for `after`, as the next version of `before`. */
+export function scheduleChanged(before: Element, after: Element): Schedule {
   const version = versionOf(before);
+  return scheduleNow(withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
+}
+
+export function planChange(before: Element, after: Element): Plan {
   const present = scheduleNow(before);
   const planned = new Set(present.summary.map(keyOf));
   const guesses = new Set(guessedActions(before, present).map(keyOf));
-  const all = scheduleNow(withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 })).summary;
+  const all = scheduleChanged(before, after).summary;
   return {
     actions: all.filter((action) => !planned.has(keyOf(action))),
     alreadyPlanned: all.filter((action) => planned.has(keyOf(action)) && !guesses.has(keyOf(action))),

@@ -5,12 +5,20 @@ import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import type { EditPlan } from "../../model/edits/plan.ts";
 import type { SystoleError } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
-import type { Interruption } from "./downtime.ts";
 
 /** The CIB without a change and with it, both before the cluster has acted on it. */
 export interface CibPair {
   readonly before: Element;
   readonly after: Element;
+}
+
+/** The estimated time from the stop of a service until it is back, with all that it waits for. */
+export interface Interruption {
+  readonly resource: string;
+  readonly durationMs: number;
+  /** The sample sizes of its own operations. */
+  readonly stops: number;
+  readonly starts: number;
 }
 
 export interface Progress {

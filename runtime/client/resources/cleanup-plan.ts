@@ -36,5 +36,6 @@ export async function planCleanup(connection: Connection, resource: string) {
   );
   const plan = planChange(cib, after);
   const failures = now.status.failures.filter((one) => isMeant(one.resource));
-  return { ...plan, before: cib, failures, interruptions: await estimateDowntime(connection, plan.actions) };
+  const interruptions = await estimateDowntime(connection, { before: cib, after }, plan.actions);
+  return { ...plan, before: cib, failures, interruptions };
 }

@@ -73,8 +73,8 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
       if (options.confirm !== undefined) {
         const actions = steps.flatMap((step) => step.actions);
         // Only a switchover interrupts the service.
-        const interrupting = steps.flatMap((one) => (one.step.kind === "switchover" ? one.actions : []));
-        const interruptions = await estimateDowntime(session, interrupting);
+        const switchover = steps.find(({ step }) => step.kind === "switchover");
+        const interruptions = switchover ? await estimateDowntime(session, switchover, switchover.actions) : [];
         if (!(await options.confirm({ actions, interruptions })))
           throw refused("not-confirmed", "Nothing was changed.");
       }

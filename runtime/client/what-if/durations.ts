@@ -8,21 +8,33 @@ import type { StatusEvent } from "../../model/status/schema.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { FenceDevice } from "../../services/fencer/devices.ts";
-import { recentMedian } from "../change/downtime.ts";
+import type { GraphAction } from "../../services/transition.ts";
 import type { Step } from "./types.ts";
 
 export type Duration = Pick<Step, "durationMs" | "source">;
 
+/** A fence waits this long before it calls its first device. The two differ if the delay is random. */
+export interface FenceDelay {
+  readonly leastMs: number;
+  readonly meanMs: number;
+}
+
+type Report = Pick<StatusReport, "cib" | "fencingHistory" | "detectionTimeoutMs">;
+
+/** A duration is the median of this many recent ones. */
+const SAMPLES = 5;
+/** Other operations, such as notifications and probes, are not timed in the event history. */
+const TIMED: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to", "migrate_from"]);
 const UNRECORDED: Duration = { durationMs: 0, source: "none" };
 
 export class Durations {
-  readonly #report: StatusReport;
+  readonly #report: Report;
   readonly #moment: Moment;
   /** Oldest first, by event code and subject. */
   readonly #samples = new Map<string, number[]>();
 
   /** `events`: oldest first. */
-  constructor(report: StatusReport, moment: Moment, events: readonly StatusEvent[]) {
+  constructor(report: Report, moment: Moment, events: readonly StatusEvent[]) {
     this.#report = report;
     this.#moment = moment;
     for (const { code, resource, node, durationMs, severity } of events) {
@@ -53,7 +65,8 @@ export class Durations {
   }
 
   #recorded(...candidates: readonly (readonly number[] | undefined)[]): Duration | undefined {
-    const durationMs = recentMedian(candidates.find((samples) => samples !== undefined && samples.length > 0) ?? []);
+    const recent = recentOf(candidates).sort((one, other) => one - other);
+    const durationMs = recent[Math.floor(recent.length / 2)];
     return durationMs === undefined ? undefined : { durationMs: Math.round(durationMs), source: "recorded" };
   }
 
@@ -64,8 +77,15 @@ export class Durations {
     return this.#recorded(this.#samples.get("departed")) ?? UNRECORDED;
   }
 
+  /** A recorded fence includes the delay of its time. One that was shorter than today's delay cannot have had it. */
+  fence(node: string, level: readonly FenceDevice[], delay: FenceDelay): Duration {
+    const { durationMs, source } = this.#pastFence(node, level);
+    const hasDelay = source === "recorded" && durationMs >= delay.leastMs;
+    return { durationMs: hasDelay ? Math.max(durationMs, delay.meanMs) : durationMs + delay.meanMs, source };
+  }
+
   /** By the fences of this node, or else of others through the same devices. */
-  fence(node: string, level: readonly FenceDevice[]): Duration {
+  #pastFence(node: string, level: readonly FenceDevice[]): Duration {
     const { cib, fencingHistory } = this.#report;
     const watchdogMs = level.some(({ type }) => type === WATCHDOG)
       ? watchdogUse(cib, this.#moment)?.totalMs
@@ -78,9 +98,26 @@ export class Durations {
     return this.#recorded(this.#samples.get(`fenced ${node}`), similar) ?? UNRECORDED;
   }
 
-  operation(resource: string, operation: string): Duration {
-    const id = baseId(resource);
-    const samples = [`${operation}-done ${id}`, `last-${operation} ${id}`].map((key) => this.#samples.get(key));
-    return this.#recorded(...samples) ?? UNRECORDED;
+  /** Undefined for an action that takes no time worth recording. */
+  step({ kind, operation, primitive, node = "" }: GraphAction): Omit<Step, "beginMs"> | undefined {
+    if (kind !== "resource" || primitive === undefined || primitive.class === "stonith" || !TIMED.has(operation))
+      return undefined;
+    const duration = this.#recorded(...this.#candidates(primitive.id, operation)) ?? UNRECORDED;
+    return { action: operation, resource: primitive.id, node, ...duration };
   }
+
+  /** How many recorded operations its duration rests on. */
+  samples(resource: string, operation: string): number {
+    return recentOf(this.#candidates(resource, operation)).length;
+  }
+
+  #candidates(resource: string, operation: string): (readonly number[] | undefined)[] {
+    const id = baseId(resource);
+    return [`${operation}-done ${id}`, `last-${operation} ${id}`].map((key) => this.#samples.get(key));
+  }
+}
+
+/** The latest samples of the first source that has any. */
+function recentOf(candidates: readonly (readonly number[] | undefined)[]): number[] {
+  return candidates.find((samples) => samples !== undefined && samples.length > 0)?.slice(-SAMPLES) ?? [];
 }

@@ -8,13 +8,16 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { fenceOrderOf } from "../../services/controller/fencing/fence-order.ts";
 import { nodeStateUpdate } from "../../services/controller/status/node-states.ts";
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
+import { deviceDelayMs, type FenceDevice } from "../../services/fencer/devices.ts";
+import { raceDelayMs, twoNodeDelays } from "../../services/fencer/fence-race.ts";
 import type { InstanceExplanation, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import type { GraphAction, TransitionGraph } from "../../services/transition.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
-import type { Durations } from "./durations.ts";
+import type { Durations, FenceDelay } from "./durations.ts";
 import { type FenceInput, type FenceProspect, fenceProspect } from "./fencing.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { NamedNode, Survivors } from "./survivors.ts";
@@ -25,8 +28,6 @@ import { isOutage } from "./types.ts";
 const MAX_PLANS = 3;
 /** The operations that a node performs without quorum. */
 const WITHOUT_QUORUM: ReadonlySet<string> = new Set(["stop", "demote", "cancel", "notify"]);
-/** Other operations, such as notifications and probes, are not timed in the event history. */
-const TIMED: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to", "migrate_from"]);
 
 export interface Situation extends FenceInput {
   /** For plans without probes (lean-cib.ts). */
@@ -127,11 +128,28 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
       return canRecover || action.kind !== "resource" || WITHOUT_QUORUM.has(action.operation);
     },
     stepOf(action) {
-      const { operation, primitive, node = "" } = action;
-      if (isFence(action)) return { action: "fence", node, ...durations.fence(node, fenceOf(action).level) };
-      if (action.kind !== "resource" || primitive === undefined || !TIMED.has(operation)) return undefined;
-      if (primitive.class === "stonith") return undefined;
-      return { action: operation, resource: primitive.id, node, ...durations.operation(primitive.id, operation) };
+      if (!isFence(action)) return durations.step(action);
+      const { node = "" } = action;
+      const { level } = fenceOf(action);
+      return { action: "fence", node, ...durations.fence(node, level, fenceDelay(situation, loss, action, level)) };
     },
   };
+}
+
+/** As the fencer waits: priority-fencing-delay, and then the default for a fence race or the delay of the first device. */
+function fenceDelay(
+  { report, moment }: Situation,
+  { node, survivors }: Loss,
+  action: GraphAction,
+  [device]: readonly FenceDevice[],
+): FenceDelay {
+  const { cib, quorum, detectionTimeoutMs } = report;
+  const { target, delayMs, isDecided } = fenceOrderOf(action, 0, cib);
+  if (device === undefined) return { leastMs: delayMs, meanMs: delayMs };
+
+  const isRace = quorum?.twoNode === true && isDecided !== true && target === node.name;
+  const delays = isRace && detectionTimeoutMs !== undefined ? twoNodeDelays(detectionTimeoutMs) : undefined;
+  const raceMs = raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
+  const at = (share: number): number => delayMs + (raceMs > 0 ? raceMs : deviceDelayMs(device, target, () => share));
+  return { leastMs: at(0), meanMs: at(0.5) };
 }

@@ -9,6 +9,7 @@ export const REPORT_PREFIX = "systole-report-";
 
 export interface Report {
   readonly degraded?: string;
+  readonly unavailable?: string;
   readonly detail?: string;
   readonly figures?: Readonly<Record<string, number>>;
 }
@@ -19,8 +20,8 @@ export function reportAttribute(resource: string): string {
 }
 
 /** Null for an empty report, which removes the attribute. */
-export function reportText({ degraded, detail, figures }: Report): string | null {
-  const text = JSON.stringify({ degraded, detail, figures });
+export function reportText({ degraded, unavailable, detail, figures }: Report): string | null {
+  const text = JSON.stringify({ degraded, unavailable, detail, figures });
   return text === "{}" ? null : text;
 }
 
@@ -29,7 +30,7 @@ const MAX_DETAIL_CHARACTERS = 120;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** Anyone can set an attribute, so malformed members are dropped. */
-export function readReport(text: string | undefined): Report {
+export function readReport(text: string | undefined): Omit<Report, "unavailable"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
   const { degraded, detail, figures } = parsed;
@@ -41,6 +42,13 @@ export function readReport(text: string | undefined): Report {
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });
+}
+
+/** Why the instance runs but does not serve, if its report says so. */
+export function unavailableReason(text: string | null): string | undefined {
+  const parsed = text === null ? undefined : tryParseJson(text);
+  const reason = isRecord(parsed) ? parsed["unavailable"] : undefined;
+  return typeof reason === "string" ? oneLine(reason) : undefined;
 }
 
 /** Attributes in which monitors and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */

@@ -81,9 +81,10 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;
   if (read.state === "stopped" || read.report === undefined) return { outcome };
-  const { degraded, detail, figures } = read.report;
+  const { degraded, unavailable, detail, figures } = read.report;
   const report = given({
     degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
+    unavailable: unavailable && redactedLine(agent, unavailable, MAX_DEGRADED_LENGTH),
     detail: detail && redactedLine(agent, detail, MAX_DETAIL_LENGTH),
     figures,
   });

@@ -9,6 +9,7 @@ import { withoutOutput } from "../../model/secrets.ts";
 const MIN_GAP_MS = 1_000;
 /** The same, if only figures have changed: those of a busy database differ in every monitor. */
 const FIGURES_GAP_MS = 5_000;
+const TEXTS = ["degraded", "unavailable", "detail"] as const;
 
 export interface OwnAttributes {
   get(name: string): string | undefined;
@@ -44,7 +45,10 @@ export class ReportPublisher {
     else
       attribute.reports.set(instance, {
         ...report,
-        ...given({ degraded: report.degraded && withoutOutput(report.degraded) }),
+        ...given({
+          degraded: report.degraded && withoutOutput(report.degraded),
+          unavailable: report.unavailable && withoutOutput(report.unavailable),
+        }),
       });
     this.#flush(name, attribute);
   }
@@ -64,7 +68,7 @@ export class ReportPublisher {
     const { written } = attribute;
     if (written !== undefined) {
       if (text === reportText(written.report) && text === (this.#attributes.get(name) ?? null)) return;
-      const isSameText = report.degraded === written.report.degraded && report.detail === written.report.detail;
+      const isSameText = TEXTS.every((member) => report[member] === written.report[member]);
       const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
       const isWithdrawal = text === null && reportText(written.report) !== null;

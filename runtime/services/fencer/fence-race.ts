@@ -24,7 +24,10 @@ export function raceDelays(
   detectionTimeoutMs: number,
   standing?: QuorumState,
 ): RaceDelays | undefined {
-  if (!effectiveQuorum(config, standing?.view).twoNode) return undefined;
+  return effectiveQuorum(config, standing?.view).twoNode ? twoNodeDelays(detectionTimeoutMs) : undefined;
+}
+
+export function twoNodeDelays(detectionTimeoutMs: number): RaceDelays {
   return { firstMs: detectionTimeoutMs, secondMs: 2 * detectionTimeoutMs + SWITCHING_MS };
 }
 

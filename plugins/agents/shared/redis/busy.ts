@@ -83,5 +83,11 @@ export async function monitorBusy(
 
   await ctx.schedule.recheck(RECHECK_MS);
   const detail = kind === "login" ? "login refused" : "busy";
-  return { state: isPrimary ? "promoted" : "running", detail, degraded: `${message} ${ADVICE[kind]}` };
+  const degraded = `${message} ${ADVICE[kind]}`;
+  return {
+    state: isPrimary ? "promoted" : "running",
+    detail,
+    degraded,
+    ...(isBlocked ? { unavailable: message } : {}),
+  };
 }

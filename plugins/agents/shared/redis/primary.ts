@@ -70,27 +70,31 @@ const WRITE_LIMITS = new Map([
 
 /**
  * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit is lifted only within the marker's
- * pipeline, so no client can exploit that. `before` and `after` join that pipeline.
+ * pipeline, so no client can exploit that. `before` and `after` join that pipeline. `onLimit` learns of each limit that clients run into.
  */
 async function storeMarker(
   redis: Connection,
   marker: Position,
   before: readonly Command[] = [],
   after: readonly Command[] = [],
+  onLimit?: (limit: string) => void,
 ): Promise<boolean> {
   const reply = (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
   if (reply?.isError === false) return true;
   const limit = reply && WRITE_LIMITS.get(errorCode(reply));
   if (limit === undefined || before.some((command) => command.includes(limit))) return false;
+  onLimit?.(limit);
   const { isError, text } = await redis.attempt("CONFIG", "GET", limit);
   const set = (value: string): Command => ["CONFIG", "SET", limit, value];
   const value = isError ? undefined : text.split("\n")[1];
   return value !== undefined && (await storeMarker(redis, marker, [...before, set("0")], [set(value), ...after]));
 }
 
-async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<void> {
+/** Resolves with the reason for which the server refuses the writes of clients, if it does. */
+async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<string | undefined> {
   const next = nextMarker(reading, position);
-  const isError = !(await storeMarker(redis, next));
+  const limits: string[] = [];
+  const isError = !(await storeMarker(redis, next, [], [], (limit) => limits.push(limit)));
   if (!isError) await recordFileSize(ctx, reading, next);
 
   const { marker, hasKeys, appendOnlyFile } = reading;
@@ -100,12 +104,17 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   await recordMembership(ctx, !isError || marker !== undefined);
   // The new marker may not be on the disk yet.
   await recordHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
+
+  if (isError && !reading.canPersist) return "Redis refuses writes, because it cannot write to its disk.";
+  return limits.length === 0 ? undefined : `Redis refuses writes, because of its setting ${limits[0]}.`;
 }
 
 export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
   const measurement = await measurePrimary(ctx, redis, reading);
-  const { report, record } = await supervise(ctx, measurement, () => false);
-  if (record?.primary === ctx.node) await mark(ctx, redis, reading, measurement.first.position);
+  const { report: supervised, record } = await supervise(ctx, measurement, () => false);
+  const isPrimary = record?.primary === ctx.node;
+  const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
+  const report = unavailable === undefined ? supervised : { ...supervised, unavailable };
   if (reading.canPersist) return report;
   const advice = "Make room, or move the primary to another node. See the server's log.";
   return { ...report, degraded: `Redis cannot write to its disk, and by default it refuses writes then. ${advice}` };

@@ -182,7 +182,8 @@ export async function supervise(
       : undefined;
   const detail = last.acks > 0 ? "synchronous" : "asynchronous";
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
-  return { record, report: { state: "promoted", detail, figures, ...(degraded === undefined ? {} : { degraded }) } };
+  const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
+  return { record, report: { state: "promoted", detail, figures, ...problem } };
 }
 
 /** After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash apply. */
