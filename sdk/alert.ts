@@ -41,6 +41,8 @@ export interface NodeAlert extends AlertFacts {
   readonly cause?: "left" | "silent" | "restarted" | "unreachable";
   /** Whether the sender's partition may act. If false, the sender is in a minority, and a quorate partition may report the opposite. */
   readonly primary: boolean;
+  /** Only in an alert about readiness, whose `node` is the sender: true when a new fault endangers a failover, false when none is left. */
+  readonly atRisk?: boolean;
 }
 
 /** A fencing or power-on operation finished. Sent by the coordinator. */

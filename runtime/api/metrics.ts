@@ -1,6 +1,7 @@
 // Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on them. Units come last.
 
 import { stepsOfReport } from "../client/status-of-report.ts";
+import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
@@ -29,6 +30,7 @@ export async function formatMetrics(report: StatusReport, statistics = new Stati
   return [
     ...nodeMetrics(report),
     ...clusterMetrics(status),
+    ...readinessMetrics(status),
     ...reportMetrics(status),
     ...roleMetrics(status),
     ...countedMetrics(report, statistics),
@@ -90,6 +92,22 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
       ...failures.map(({ resource, node, count }) => ({ labels: { resource, node }, value: count })),
     ),
     gauge("systole_problems", "How many problems systole status names.", { value: problems.length }),
+  ];
+}
+
+const VERDICTS = ["survives", "fails", "unknown"] as const;
+
+function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus): Metric[] {
+  const samples = (is: string, labels: Sample["labels"] = {}): Sample[] =>
+    VERDICTS.map((verdict) => ({ labels: { ...labels, verdict }, value: verdict === is }));
+  return [
+    gauge("systole_readiness", "1 for the verdict on the loss of any one node.", ...samples(readiness.verdict)),
+    gauge(
+      "systole_node_readiness",
+      "1 for the verdict on the loss of the node.",
+      ...readiness.losses.flatMap(({ node, verdict }) => samples(verdict, { node })),
+    ),
+    gauge("systole_readiness_faults", "How many faults endanger a failover.", { value: readiness.faults.length }),
   ];
 }
 

@@ -51,8 +51,12 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   return {
     ...status,
     quorum: { ...status.quorum, ...given({ waitingFor: awaitedAtStart(report) }) },
-    ...given({ advice: report.advice }),
-    problems: [...status.problems, ...failedFences(status)],
+    ...given({ advice: report.advice, readiness: report.readiness }),
+    problems: [
+      ...status.problems,
+      ...failedFences(status),
+      ...(report.readiness?.faults ?? []).map(({ text }) => text),
+    ],
   };
 }
 

@@ -138,6 +138,8 @@ export const EVENT_CODES = [
   "too-many-instances",
   "unclean-not-fenced",
   // Fencing
+  "failover-at-risk",
+  "failover-risk-ended",
   "fence-begins",
   "fence-device-fails",
   "fence-device-works",

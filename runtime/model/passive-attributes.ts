@@ -28,20 +28,21 @@ function isReferredTo(name: string, cib: Element): boolean {
   });
 }
 
-function isPassive({ attributes: { name = "" } }: Element, cib: Element): boolean {
+/** Takes an <nvpair> among the transient attributes. */
+export function isPassiveAttribute({ attributes: { name = "" } }: Element, cib: Element): boolean {
   return PREFIXES.some((prefix) => name.startsWith(prefix)) && !isReferredTo(name.toLowerCase(), cib);
 }
 
 /** True if a <node_state> has passive attributes that the configuration does not name. */
 export function hasPassiveAttributes(state: Element, cib: Element): boolean {
   const sets = childNamed(state, "transient_attributes")?.children ?? [];
-  return sets.some((set) => set.children.some((pair) => isPassive(pair, cib)));
+  return sets.some((set) => set.children.some((pair) => isPassiveAttribute(pair, cib)));
 }
 
 /** Removes those attributes, and the sets that become empty. */
 export function withoutPassiveAttributes(state: Element, cib: Element): Element {
   const pruned = (part: Element): Element[] => {
-    if (part.name === "nvpair") return isPassive(part, cib) ? [] : [part];
+    if (part.name === "nvpair") return isPassiveAttribute(part, cib) ? [] : [part];
     const children = part.children.flatMap(pruned);
     return children.length === 0 ? [] : [withChildren(part, children)];
   };

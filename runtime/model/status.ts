@@ -33,6 +33,7 @@ import type {
   TransitionStatus,
 } from "./status/schema.ts";
 import { withUnprobed } from "./status/unprobed.ts";
+import { unusedSettings } from "./status/unused.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
@@ -120,6 +121,7 @@ export function* statusSteps(
     })),
     problems: [
       ...ineffective,
+      ...unusedSettings(configuration),
       ...cycles,
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
       ...risks,

@@ -262,6 +262,8 @@ export type NodeInput =
       /** Is added to the current value, instead of setting `value`. */
       readonly increment?: number | undefined;
     }
+  /** From the readiness assessment, for the alerts. */
+  | { readonly type: "risk"; readonly change: { readonly atRisk: boolean; readonly text: string } }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND). */
   | { readonly type: "start-override" }
   /** Graceful shutdown: move the resources away, leave the view, exit. */

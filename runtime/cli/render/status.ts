@@ -19,6 +19,7 @@ import {
   type StyledText,
   transitionText,
 } from "../../model/status/format.ts";
+import { readinessLines } from "../../model/status/readiness.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
@@ -47,6 +48,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     ...renderNodes(status, options),
     "",
     ...renderResources(status, options),
+    ...section("Failover", options, status.readiness ? readinessLines(status.readiness).flatMap(wrapped) : []),
     ...section("Node attributes", options, renderAttributes(status, options, isFull)),
     ...section("Failures", options, [
       ...failedOperationTexts(status.failedOperations)

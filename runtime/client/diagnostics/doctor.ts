@@ -1,6 +1,7 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
 
 import { element } from "../../kernel/cib/element.ts";
+import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
@@ -11,13 +12,13 @@ import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { Connection } from "../connection.ts";
+import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
+import { clockFaults } from "../what-if/clocks.ts";
 import { mixedBuilds } from "./mixed-builds.ts";
 
 /** Nodes respond within 15 s, or not at all. */
 const TIMEOUT_MS = 30_000;
-/** A smaller offset keeps logs in order and does not affect date rules. */
-const CLOCK_TOLERANCE_MS = 500;
 const MAX_NAMED = 10;
 
 type HealthReports = ApiResult<"checkup">["nodes"];
@@ -27,12 +28,25 @@ export interface NodeFinding extends Finding {
   readonly node: string;
 }
 
+export interface Checkup {
+  readonly findings: readonly NodeFinding[];
+  readonly readiness?: Readiness | undefined;
+}
+
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
+  return (await checkup(connection)).findings;
+}
+
+export async function checkup(connection: Connection): Promise<Checkup> {
+  const assessed = async (): Promise<StatusReport> => {
+    await withAssessment(connection, await readStatus(connection, TIMEOUT_MS));
+    return connection.call("status", {}, { timeoutMs: TIMEOUT_MS });
+  };
   const [status, { nodes }] = await Promise.all([
-    connection.call("status", {}, { timeoutMs: TIMEOUT_MS }),
+    assessed(),
     connection.call("checkup", {}, { timeoutMs: TIMEOUT_MS }),
   ]);
-  return healthFindings(status, nodes);
+  return { findings: healthFindings(status, nodes), readiness: status.readiness };
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
@@ -48,7 +62,8 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
           ? { node, topic, text, command: "df -h" }
           : { node, topic: "cluster", text, command: "systole fencing" },
     );
-  const covered = [...risks, ...reported.filter(({ node }) => node === status.node.name)];
+  const faults = cluster.readiness?.faults ?? [];
+  const covered = [...risks, ...faults, ...reported.filter(({ node }) => node === status.node.name)];
   const others = [
     ...missingFenceDevices(cluster),
     ...cluster.problems.filter((text) => covered.every((finding) => finding.text !== text)),
@@ -63,8 +78,14 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     ...mixedBuilds(status, reports),
     ...reported,
     ...located,
+    // The clocks have just been measured again, and those of older nodes too.
+    ...faults.filter(({ code }) => code !== "clock-skew").map((fault) => faultFinding(fault, status)),
     ...general,
   ];
+}
+
+function faultFinding({ code, node, text, command }: Fault, status: StatusReport): NodeFinding {
+  return { node: node ?? status.node.name, topic: code === "clock-skew" ? "clock" : "cluster", text, command };
 }
 
 function missingFenceDevices({ fencing, nodes }: ClusterStatus): string[] {
@@ -119,13 +140,10 @@ function nodeFindings({ node, answer }: HealthReports[number], status: StatusRep
   }
 
   const { clockAheadMs, findings } = answer;
-  const found: NodeFinding[] = findings.map(({ topic, text, command }) => ({ node, topic, text, command }));
-  if (Math.abs(clockAheadMs) > CLOCK_TOLERANCE_MS) {
-    const seconds = (Math.abs(clockAheadMs) / 1_000).toFixed(1);
-    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${status.node.name}. Synchronize both with a time server.`;
-    found.push({ node, topic: "clock", text, command: "timedatectl set-ntp true" });
-  }
-  return found;
+  return [
+    ...findings.map(({ topic, text, command }) => ({ node, topic, text, command })),
+    ...clockFaults(node, clockAheadMs, status.node.name).map((fault) => faultFinding(fault, status)),
+  ];
 }
 
 /** Checks the configuration `file` and this machine while no node runs. `cause` is the error from connecting. */

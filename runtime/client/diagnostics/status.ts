@@ -6,7 +6,7 @@ import type { ClusterStatus, StatusEvent } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { Push } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
-import { readStatus } from "../read-status.ts";
+import { readStatus, withAssessment } from "../read-status.ts";
 import { watch } from "../watch.ts";
 
 const RECENT_EVENTS = 20;
@@ -65,7 +65,9 @@ export interface StatusCheck {
 }
 
 export async function checkStatus(connection: Connection): Promise<StatusCheck> {
-  const status = await readStatus(connection, CHECK_TIMEOUT_MS);
+  const first = await readStatus(connection, CHECK_TIMEOUT_MS);
+  // The assessment can only turn OK into WARNING.
+  const status = findingsOf(first).length === 0 ? await withAssessment(connection, first) : first;
   const findings = findingsOf(status);
   if (findings[0]?.level === 2 || silentSlots(status).length === 0) return { status, findings };
   // The whole CIB and the scheduler are costly, and most checks need neither.

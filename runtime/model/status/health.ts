@@ -29,7 +29,8 @@ function verdict(status: ClusterStatus, [worst]: readonly Problem[]): Pick<Healt
   if (worst?.level === 2) return { tone: "bad", headline: worst.title };
   if (status.maintenance) return { tone: "warn", headline: "Maintenance: nothing is started, stopped or monitored" };
   const restriction = status.leftBehind.find(({ kind }) => kind !== "move")?.text;
-  const warning = worst?.title ?? restriction;
+  const failover = status.readiness?.verdict === "fails" ? status.readiness.text.replace(/\.$/, "") : undefined;
+  const warning = worst?.title ?? restriction ?? failover;
   return warning === undefined
     ? { tone: "good", headline: "The cluster is healthy" }
     : { tone: "warn", headline: warning };

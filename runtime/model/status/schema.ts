@@ -1,6 +1,7 @@
 // Schema of the cluster status, as the API sends it and `systole status --json` prints it. All of it is derived; nothing is stored in this form.
 
 import Type, { type Static } from "typebox";
+import { ReadinessSchema } from "./readiness-schema.ts";
 
 /** `unclean`: unreachable, but possibly still running resources until it is fenced. */
 const NodeStateSchema = Type.Union([
@@ -315,6 +316,7 @@ const StatusBaseSchema = Type.Object({
   inFlight: Type.Array(InFlightSchema),
   plugins: Type.Optional(PluginsSchema),
   leftBehind: Type.Array(LeftBehindSchema),
+  readiness: Type.Optional(ReadinessSchema),
   advice: Type.Optional(Type.String({ description: "A recommendation that is not a problem." })),
   problems: Type.Array(Type.String(), {
     description: "Problems that keep parts of the configuration from taking effect.",

@@ -28,6 +28,19 @@ export function* copySteps(before: Element | undefined, after: Element, index = 
   yield null;
 }
 
+/** A few milliseconds of work. */
+const STEPS_AT_ONCE = 4_000;
+
+/** The same steps as JSON, in pieces. */
+export function* copyPieces(before: Element | undefined, after: Element): Generator<string> {
+  const steps: CopyStep[] = [];
+  for (const step of copySteps(before, after)) {
+    if (steps.length === STEPS_AT_ONCE) yield JSON.stringify(steps.splice(0));
+    steps.push(step);
+  }
+  yield JSON.stringify(steps);
+}
+
 /** The receiving side. */
 export class Copy {
   /** The last complete version. */

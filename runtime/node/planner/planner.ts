@@ -15,12 +15,10 @@ import type { Plan } from "../../services/messages.ts";
 import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
 import type { Placement } from "../../services/scheduler/result.ts";
 import type { Synapse } from "../../services/transition.ts";
-import { type CopyStep, copySteps } from "./copy.ts";
+import { copyPieces } from "./copy.ts";
 import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
 import type { FromPlanner, ToPlanner } from "./protocol.ts";
 
-/** A few milliseconds of work. */
-const STEPS_AT_ONCE = 4_000;
 /** A slower thread is terminated, because the kernel would soon kill the whole node for it (scheduling-priority.ts). */
 export const REPLY_TIMEOUT_MS = 25_000;
 /** After a failure, no thread is started for this long. */
@@ -39,14 +37,12 @@ class Thread {
   }
 
   async copy(cib: Element): Promise<void> {
-    const steps: CopyStep[] = [];
-    const send = () => this.#post({ type: "copy", steps: JSON.stringify(steps.splice(0)) });
-    for (const step of copySteps(this.#copied, cib)) {
-      if (steps.push(step) < STEPS_AT_ONCE) continue;
-      send();
-      await nextTurn();
+    let isFirst = true;
+    for (const steps of copyPieces(this.#copied, cib)) {
+      if (!isFirst) await nextTurn();
+      isFirst = false;
+      this.#post({ type: "copy", steps });
     }
-    send();
     this.#copied = cib;
   }
 

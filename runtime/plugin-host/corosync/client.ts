@@ -25,6 +25,8 @@ const NAME_BYTES = 128;
 const TRACK = 3;
 /** `struct votequorum_info`. */
 const INFO_BYTES = 292;
+/** Corosync sends no notification when a quorum device gives or withdraws its vote while quorum stays. */
+const VOTES_POLL_MS = 5_000;
 /** Events dispatched per event loop turn. */
 const MAX_EVENTS_PER_TURN = 64;
 /** Connections are cut if the daemon does not confirm their closing in time. */
@@ -96,6 +98,7 @@ class Membership implements CorosyncGroup {
   #votes: Connection | undefined;
   #readingVotes: Promise<void> | undefined;
   #votesOutdated = false;
+  #reportedVotes = "";
   #closing: Promise<void> | undefined;
 
   constructor(libraries: Libraries, receive: (event: CorosyncEvent) => void, warn: (text: string) => void) {
@@ -127,6 +130,8 @@ class Membership implements CorosyncGroup {
       // The votes must precede the first quorum event.
       this.#votesOutdated = true;
       await this.#readVotes();
+      const poll = setInterval(() => this.#refreshVotes(), VOTES_POLL_MS).unref();
+      this.#watches.push(() => clearInterval(poll));
     }
     this.#queue = new SendQueue((bytes) => this.#put(connection, bytes), this.#warn);
     const first = new Promise<CorosyncEvent>((resolve) => {
@@ -177,11 +182,13 @@ class Membership implements CorosyncGroup {
       members: (all, left, joined) => notify(this.#order.members(all, left, joined)),
       ring: (ring) => notify(this.#order.ring(ring)),
       quorum: (ring, quorate) => notify({ type: "quorum", ring, quorate }),
-      votes: () => {
-        this.#votesOutdated = true;
-        this.#readingVotes ??= this.#readVotes();
-      },
+      votes: () => this.#refreshVotes(),
     };
+  }
+
+  #refreshVotes(): void {
+    this.#votesOutdated = true;
+    this.#readingVotes ??= this.#readVotes();
   }
 
   /** Dispatches a bounded batch. libuv calls again while more is pending, and other work runs in between. */
@@ -207,7 +214,10 @@ class Membership implements CorosyncGroup {
         // The daemon is gone, which is reported separately.
         break;
       }
-      this.#emit({ type: "votes", votes: readVotes(info) });
+      const votes = readVotes(info);
+      const text = JSON.stringify(votes);
+      if (text !== this.#reportedVotes) this.#emit({ type: "votes", votes });
+      this.#reportedVotes = text;
     }
     this.#readingVotes = undefined;
   }

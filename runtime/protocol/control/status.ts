@@ -3,6 +3,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { DropInSchema, MoveSchema, type PluginsStatus } from "../../model/status/schema.ts";
 import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
@@ -147,6 +148,8 @@ export const statusSchema = Type.Object(
     alertProblems: Type.Optional(texts),
     /** Fence devices that do not work from this node. */
     fencingProblems: Type.Optional(texts),
+    /** Absent in earlier releases. */
+    readiness: Type.Optional(ReadinessSchema),
     /** Absent without an arbiter. */
     arbiter: Type.Optional(arbiterStatusSchema),
     /** Why this node lacks scheduling priority. Absent if it has it. */

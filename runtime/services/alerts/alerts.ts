@@ -33,6 +33,8 @@ import {
   operationEnded,
   outageAlerts,
   quorumLost,
+  type RiskChange,
+  riskChanged,
 } from "./events.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
@@ -63,6 +65,7 @@ export type AlertsInput =
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean }
   /** A local operation has finished. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
+  | { readonly type: "risk"; readonly change: RiskChange }
   | PluginOutcome<"alert">
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
@@ -134,6 +137,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       case "operation-result":
         this.#onResult(input.result, nowMs);
         break;
+      case "risk":
+        this.#announceRisk(input.change, nowMs);
+        break;
       case "plugin-outcome":
         for (const recipient of this.#recipients.values()) {
           if (recipient.callId === input.id) recipient.outcome(input.outcome, nowMs);
@@ -176,6 +182,15 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#quorumState = quorumState;
     if (!hadQuorum || quorumState.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
     this.#emit(quorumLost(this.#nodeOf(this.#config.self), quorumState.votes, quorumState.expectedVotes), nowMs, true);
+  }
+
+  /** In a partition that may not act, the lost quorum is the news. */
+  #announceRisk(change: RiskChange, nowMs: number): void {
+    const [code, severity] = change.atRisk
+      ? (["failover-at-risk", "warning"] as const)
+      : (["failover-risk-ended", "info"] as const);
+    this.#effects.push({ type: "event", event: { kind: "note", code, text: change.text, severity } });
+    if (this.#quorumState?.primary) this.#emit(riskChanged(this.#nodeOf(this.#config.self), change), nowMs);
   }
 
   #announceOutages(nowMs: number): void {

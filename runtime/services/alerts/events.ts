@@ -19,7 +19,7 @@ type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<CommonFie
 
 /** The part of an alert that is the same for every recipient. */
 export type AlertEvent =
-  | Facts<NodeAlert, "nodeId" | "state" | "cause" | "primary">
+  | Facts<NodeAlert, "nodeId" | "state" | "cause" | "primary" | "atRisk">
   | Facts<FencingAlert, "action" | "ok" | "device" | "by" | "durationMs" | "reason">
   | Facts<
       ResourceAlert,
@@ -144,6 +144,17 @@ export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes
   return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
 }
 
+/** The readiness assessment has found a new fault, or the last one is gone. */
+export interface RiskChange {
+  readonly atRisk: boolean;
+  readonly text: string;
+}
+
+/** Sent as an alert about the sender, so that sinks and alert agents need no new kind of alert. */
+export function riskChanged({ id, name }: NamedNode, { atRisk, text }: RiskChange): AlertEvent {
+  return { kind: "node", node: name, nodeId: id, state: "member", primary: true, atRisk, text };
+}
+
 /** Further simultaneous outages are only counted, in the last alert. */
 const MAX_OUTAGE_ALERTS = 5;
 
@@ -173,7 +184,7 @@ export function outageAlerts(outages: readonly Outage[], node: string): AlertEve
 export function isFailureAlert(event: AlertEvent): boolean {
   switch (event.kind) {
     case "node":
-      return event.state === "lost" ? event.cause !== "left" : !event.primary;
+      return event.state === "lost" ? event.cause !== "left" : !event.primary || event.atRisk === true;
     case "fencing":
       return event.action !== "on" || !event.ok;
     case "resource":

@@ -1,6 +1,7 @@
 // `systole doctor`: prints the findings of the health check.
 
-import { checkHealth, checkHealthOffline, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
+import { type Checkup, checkHealthOffline, checkup, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
+import { readinessLines } from "../../../model/status/readiness.ts";
 import { hasCode, refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
@@ -11,13 +12,19 @@ export interface DoctorOptions extends SessionOptions {
 }
 
 export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void> {
-  const findings = await withClient(io, options, checkHealth).catch((error: unknown) => {
-    if (isDown(error)) return checkHealthOffline(error, options.config);
+  const { findings, readiness } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
+    if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
     throw error;
   });
-  if (options.json) io.out(`${JSON.stringify({ ok: findings.length === 0, findings })}\n`);
-  else if (findings.length === 0) io.out("Nothing is wrong.\n");
-  else io.out(`${findings.flatMap(findingLines).map(printable).join("\n")}\n`);
+
+  const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
+  const allClear = caveats.length === 0 ? "Nothing is wrong." : "No fault was found.";
+  const lines = [
+    ...(findings.length === 0 ? [allClear] : findings.flatMap(findingLines)),
+    ...caveats.map(({ text }) => text),
+  ];
+  if (options.json) io.out(`${JSON.stringify({ ok: findings.length === 0, findings, readiness })}\n`);
+  else io.out(`${lines.map(printable).join("\n")}\n`);
   if (findings.length > 0) throw refused("findings", "");
 }
 

@@ -23,9 +23,10 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   const { running, all } = countRunning(status.resources);
   const online = status.nodes.filter(({ state }) => state === "online").length;
   const good = `${online} of ${status.nodes.length} nodes are online, ${running} of ${all} resources run`;
+  const caveat = status.readiness?.verdict === "fails" ? [status.readiness.text] : [];
   const texts = findings.map(({ text }) => text);
   const performanceData = `nodes_online=${online};;;0;${status.nodes.length} resources_running=${running};;;0;${all}`;
-  printResult(io, options, level, level === 0 ? [good] : texts, performanceData);
+  printResult(io, options, level, level === 0 ? [good, ...caveat] : texts, performanceData);
 }
 
 /** A vertical bar starts the performance data, so the text must not contain one. */

@@ -52,6 +52,11 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
           {fencingText(fencing, unfenceable)}
         </Stat>
       </div>
+      {status.readiness !== undefined && (
+        <a class="overview-readiness" href={href("what-if")}>
+          <strong>Failover</strong> {status.readiness.text}
+        </a>
+      )}
     </section>
   );
 }

@@ -12,6 +12,7 @@ export type ProblemCode =
   | "node-changing"
   | "node-restricted"
   | "unfenceable"
+  | "failover-at-risk"
   | "resource-blocked"
   | "resource-failed"
   | "resource-stopped"

@@ -17,6 +17,7 @@ export function problemsOf(status: ClusterStatus, states: States): Problem[] {
     ...fencingProblems(status),
     ...nodeProblems(status),
     ...resourceProblems(status, states),
+    ...readinessProblems(status),
     ...otherProblems(status),
   ].sort((a, b) => b.level - a.level);
 }
@@ -64,6 +65,13 @@ function fencingProblems({ fencing }: ClusterStatus): Problem[] {
   ];
 }
 
+function readinessProblems({ readiness }: ClusterStatus): Problem[] {
+  return (readiness?.faults ?? []).map(({ text, command, node }) => {
+    const { first, rest } = splitMessage(text);
+    return { code: "failover-at-risk", level: 1, title: first, command, ...given({ cause: rest, node }) };
+  });
+}
+
 /** The messages of the status that have no problem of their own. */
 function otherProblems(status: ClusterStatus): Problem[] {
   const { quorum, nodes, fencing } = status;
@@ -76,10 +84,10 @@ function otherProblems(status: ClusterStatus): Problem[] {
   });
   const risks = nodeRisks(nodes, fencing.devices > 0);
   const unfenceable = new Set(risks.filter(({ topic }) => topic === "fencing").map(({ text }) => text));
-  const failed = new Set(failedFences(status));
+  const listed = new Set([...failedFences(status), ...(status.readiness?.faults ?? []).map(({ text }) => text)]);
   const texts = new Set([
     ...remarks.filter(({ tone }) => tone === "warn").map(({ text }) => text),
-    ...status.problems.filter((text) => !unfenceable.has(text) && !failed.has(text)),
+    ...status.problems.filter((text) => !unfenceable.has(text) && !listed.has(text)),
   ]);
   return [...texts].map((text) => {
     const { first, rest } = splitMessage(text);
