@@ -30,6 +30,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   events: "readOnly",
   fencing: "readOnly",
   links: "readOnly",
+  activity: "readOnly",
   checkup: "readOnly",
   accounts: "readOnly",
   "look-only": "readOnly",
@@ -44,6 +45,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   backup: "change",
   /** The output of a service may contain secrets and personal data. */
   "resource-output": "change",
+  "web-tokens": "change",
   "cib-change": "change",
   "alert-test": "change",
   "cluster-tool": "change",
@@ -147,6 +149,7 @@ function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
 const REVEALS: Partial<Record<ApiMethod, string>> = {
   backup: "would show its secrets",
   "resource-output": "would show the output of a service",
+  "web-tokens": "would show the tokens of the web console",
 };
 
 /** @throws SystoleError `not-allowed` */

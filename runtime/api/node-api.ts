@@ -8,6 +8,7 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
 import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import { webTokens } from "../model/records/web-tokens.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
@@ -20,6 +21,7 @@ import { detectionAdvice } from "../node/network/silence-history.ts";
 import type { NetworkLink } from "../node/network/worker-link.ts";
 import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
+import { collectActivity } from "../node/rpc/activity.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
 import { collectLinks } from "../node/rpc/links.ts";
@@ -129,6 +131,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       const { calls, last } = await plugins.callsAfter(kind, name, after);
       return { calls: [...calls], last };
     },
+    "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
     "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
     ...memberHandlers(deps, deps.invitations),
   };
@@ -188,6 +191,8 @@ function readHandlers(deps: NodeApiDeps) {
       }
       return { nodes };
     },
+    activity: async (_, caller) =>
+      await redacted(given({ activity: await collectActivity(host.rpc, host.standing) }), caller),
     fencing: async (_, caller) =>
       await redacted(fencingBoard(deps.config.nodes, await collectPowers(host.rpc)), caller),
     checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),

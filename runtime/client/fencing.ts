@@ -26,6 +26,11 @@ export async function fence(
   return sendRequest(session, { request: "fence", node, action: options.action ?? "off" }, options.signal);
 }
 
+/** What an operator must have read before `confirmFenced`. */
+export function confirmationWarning(node: string): string {
+  return `If ${node} still has power, its resources will run twice and data is lost.`;
+}
+
 /** Declares that the node is powered off. If it is not, its resources will run twice. */
 export async function confirmFenced(session: Session, name: string, options: FenceOptions = {}): Promise<string> {
   const node = await confirmedNode(session, name, options);

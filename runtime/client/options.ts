@@ -1,10 +1,10 @@
 // Reads, sets and describes cluster properties, and the defaults for resources and operations.
 
-import { clusterProperties, propertyEdits } from "../model/edits/cluster.ts";
+import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edits/cluster.ts";
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
-import { RECORD_PREFIX } from "../model/records/safety-state.ts";
+import { RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
 import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,
@@ -25,13 +25,18 @@ export async function getProperties(
 ): Promise<Record<string, string>> {
   const all = clusterProperties((await queryCib(connection)).cib);
   const isRecord = (name: string) =>
-    name === ROSTER_PROPERTY || name === KEY_PROPERTY || name.startsWith(RECORD_PREFIX);
+    name === ROSTER_PROPERTY || name === KEY_PROPERTY || name.startsWith(RECORD_PREFIX) || name.startsWith(WEB_PREFIX);
   return Object.fromEntries(Object.entries(all).filter(([name]) => withRecords || !isRecord(name)));
 }
 
 /** An undefined value deletes the property. `force` accepts an unknown name. */
 export function setProperty(session: Session, name: string, value: string | undefined, { force = false } = {}): Change {
   return new Change(session, { edit: (cib) => propertyEdits(cib, name, value, force), force });
+}
+
+/** Several properties in one change. An empty value deletes. */
+export function setProperties(session: Session, values: Readonly<Record<string, string>>): Change {
+  return new Change(session, { edit: (cib) => propertiesEdits(cib, values) });
 }
 
 export async function getDefaults(connection: Connection, of: DefaultsOf): Promise<Record<string, string>> {

@@ -9,7 +9,13 @@ import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
 import { isSameList, type NodeList } from "./node-list.ts";
 import { keepDrbdFences } from "./records/drbd-fences.ts";
 import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
-import { isEmptyCluster, keepSafetyState, type SafetyRecord, safetyRecords } from "./records/safety-state.ts";
+import {
+  isEmptyCluster,
+  keepSafetyState,
+  type SafetyRecord,
+  safetyRecords,
+  WEB_REVOCATION,
+} from "./records/safety-state.ts";
 
 /**
  * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup, its safety state stays.
@@ -29,7 +35,7 @@ export function restoredSnapshot(
   return withChange(ranked, keepDrbdFences(keepSafetyState(backup.cib, present.cib).cib, present.cib).cib);
 }
 
-/** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes. */
+/** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and on tokens. */
 function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeList): Element {
   // The configuration file defines the nodes. A matching roster is kept, and with it the ids that must not be reused.
   const roster = rosterOf(backup);
@@ -40,11 +46,9 @@ function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeL
   const { cib } = keepSafetyState(backup, withChildren(backup, []), isTaken);
   if (older === undefined) return cib;
   const isInBackup = ({ key }: SafetyRecord) => safetyRecords(cib).some((record) => record.key === key);
-  return keepSafetyState(
-    cib,
-    older,
-    (record) => record.node === undefined || !record.kind.fromBackup || isInBackup(record),
-  ).cib;
+  const isRestriction = ({ node, kind }: SafetyRecord) =>
+    kind === WEB_REVOCATION || (node !== undefined && kind.fromBackup === true);
+  return keepSafetyState(cib, older, (record) => !isRestriction(record) || isInBackup(record)).cib;
 }
 
 /** Logs the difference from the backup. No primary view made it, so it has primary number 0 and never matches another node's entry. */

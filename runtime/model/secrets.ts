@@ -9,6 +9,7 @@ import { mapChildren } from "./cib/sections.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
+import { WEB_TOKEN } from "./records/safety-state.ts";
 import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
@@ -120,7 +121,7 @@ export function createCibRedactor(
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 
-/** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. */
+/** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. The console's tokens are left out whole. */
 function withoutValues(
   top: Element,
   names: ReadonlySet<string>,
@@ -140,7 +141,9 @@ function withoutValues(
   const redact = (each: Element, belowAlerts: boolean, belowParameters: boolean): Element => {
     const inAlerts = belowAlerts || each.name === "alerts";
     const isParameter = belowParameters || each.name === "instance_attributes";
-    const children = each.children.map((child) => redact(child, inAlerts, isParameter));
+    const visible =
+      each.name === "cluster_property_set" ? each.children.filter((pair) => !isWebToken(pair)) : each.children;
+    const children = visible.map((child) => redact(child, inAlerts, isParameter));
     const kept = withChildren(each, children);
     const { value: text, name = "" } = each.attributes;
     if (text === undefined || (each.name === "nvpair" ? !isParameter : each.name !== "recipient")) return kept;
@@ -153,6 +156,10 @@ function withoutValues(
     return `${begin}${host}/${REDACTED}`;
   };
   return redact(top, false, false);
+}
+
+function isWebToken({ attributes }: Element): boolean {
+  return attributes["name"]?.startsWith(WEB_TOKEN.name) === true;
 }
 
 /** The redacted parameter names by primitive id. A primitive with a template or reference gets all redacted names. */

@@ -41,6 +41,7 @@ import type { NetworkLink, NetworkMessage } from "./network/worker-link.ts";
 import { PlanCauses } from "./planner/causes.ts";
 import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
+import { serveActivity } from "./rpc/activity.ts";
 import { bundleFetcher } from "./rpc/bundles.ts";
 import { PeerRpc } from "./rpc/peer-rpc.ts";
 import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
@@ -126,6 +127,7 @@ export class NodeHost {
       recentPlans: () => this.#causes.latest,
       requestAgent: (request) => this.agents.request(request),
     });
+    serveActivity(this.rpc, machine);
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
     this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
     this.#unfencing = new UnfencingDevices({

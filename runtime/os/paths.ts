@@ -9,3 +9,6 @@ export const DEFAULT_DIRECTORY = "/etc/systole";
 export const AGENT_DIRECTORIES: readonly string[] = ["/usr/lib/ocf/resource.d"];
 
 export const FENCE_DIRECTORIES: readonly string[] = ["/usr/sbin"];
+
+/** Of the web console. */
+export const DEFAULT_TOKEN_DIRECTORY = "/var/lib/systole-web";

@@ -2,7 +2,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { Machine } from "../kernel/machine.ts";
-import type { ChainPosition } from "../kernel/membership/view.ts";
+import type { ChainPosition, NodeId } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
@@ -14,6 +14,13 @@ export interface OperationInFlight {
   /** "start of web on n2" */
   readonly what: string;
   readonly sinceMs: number;
+}
+
+/** An operation that the coordinator has requested of a node. */
+export interface AwaitedOperation extends OperationInFlight {
+  readonly action: string;
+  readonly resource: string;
+  readonly node: NodeId;
 }
 
 export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
@@ -28,6 +35,8 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly transition: TransitionStatus | undefined;
   /** Local operations, and those that it awaits as coordinator; oldest first. */
   readonly inFlight: readonly OperationInFlight[];
+  /** Empty unless this node is the coordinator. */
+  readonly awaitedOperations: readonly AwaitedOperation[];
   /** The resources with an uncommitted operation here, or one that this node awaits as coordinator. Monitors and notifications do not count. */
   readonly pendingResources: readonly string[];
   /** So many operations are pending that the latency of a single one does not matter. */

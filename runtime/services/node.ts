@@ -142,6 +142,10 @@ class ClusterNode implements NodeMachine {
     return all.sort((a, b) => a.sinceMs - b.sinceMs);
   }
 
+  get awaitedOperations(): NodeMachine["awaitedOperations"] {
+    return this.#router.controller.inFlight;
+  }
+
   get pendingResources(): readonly string[] {
     const { controller, executor } = this.#router;
     const all = [...executor.uncommitted, ...controller.awaited];

@@ -8,7 +8,15 @@ export interface ApiEnv {
   Variables: { viewer: Viewer };
 }
 
+/** The browser's side of a request, which a reverse proxy hides. */
+export interface Client {
+  /** The URL of the page. */
+  readonly base: URL;
+  readonly address: string;
+}
+
 /** For the guards in front of them, which need the connection. */
-export interface ServerEnv extends ApiEnv {
+export interface ServerEnv {
   Bindings: HttpBindings;
+  Variables: ApiEnv["Variables"] & { client: Client };
 }

@@ -9,7 +9,8 @@ import { etag } from "hono/etag";
 import { type AssetName, assetPath, pageHtml, readAsset } from "./assets.ts";
 
 export function pageRoutes(): Hono {
-  const page = pageHtml('<link rel="stylesheet" href="/console.css">', '<script src="/console.js"></script>');
+  // All URLs are relative, so that a proxy can serve the console below any path.
+  const page = pageHtml('<link rel="stylesheet" href="console.css">', '<script src="console.js"></script>');
   return new Hono()
     .get("/", (c) => c.html(page, 200, { "cache-control": "no-cache" }))
     .get("/console.js", etag(), serveAsset("console.js", "text/javascript"))

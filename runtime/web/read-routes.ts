@@ -9,6 +9,8 @@ const STREAM_HEADERS = {
   "content-type": "text/event-stream",
   "transfer-encoding": "chunked",
   "cache-control": "no-store",
+  // nginx would hold the events back until its buffer is full.
+  "x-accel-buffering": "no",
 };
 
 export function readRoutes(feed: Feed): Hono<ApiEnv> {

@@ -10,16 +10,19 @@ import { SystoleError } from "../os/errors.ts";
 import { isLoopback, urlHost } from "../os/http/address.ts";
 import { openHttpServer, type TlsIdentity } from "../os/http/server.ts";
 import { actionRoutes } from "./actions/routes.ts";
-import { requireOwnHost, requireOwnOrigin, securityHeaders } from "./auth/origin.ts";
+import { ClusterTokens } from "./auth/cluster-tokens.ts";
+import { type ProxyOptions, requireOwnHost, requireOwnOrigin, securityHeaders } from "./auth/origin.ts";
 import { loginRoutes, requireSession } from "./auth/routes.ts";
 import { Sessions } from "./auth/sessions.ts";
 import { issueToken, type TokenRecord } from "./auth/token.ts";
+import { TokenStore } from "./auth/token-store.ts";
 import type { ApiEnv, ServerEnv } from "./context.ts";
 import type { Role, SessionInfo } from "./contract.ts";
 import { type DemoControls, demoRoutes } from "./demo-routes.ts";
 import { failureHandler } from "./failures.ts";
 import { Feed } from "./feed.ts";
 import { jsonBody } from "./json-body.ts";
+import { logRoutes } from "./log-routes.ts";
 import { pageRoutes } from "./page-routes.ts";
 import { readRoutes } from "./read-routes.ts";
 import { traceRoutes } from "./trace-routes.ts";
@@ -27,7 +30,7 @@ import { traceRoutes } from "./trace-routes.ts";
 const MAX_BODY_BYTES = 1024 * 1024;
 export const LINK_LIFETIME_HOURS = 24;
 
-export interface WebOptions {
+export interface WebOptions extends ProxyOptions {
   /** Control sockets. The console follows one: the coordinator's, or else any that answers. */
   readonly sockets: readonly string[];
   /** Default: 127.0.0.1. Any address but loopback needs `tls`. */
@@ -35,7 +38,9 @@ export interface WebOptions {
   /** Default: any free one. */
   readonly port?: number;
   readonly tls?: TlsIdentity | undefined;
-  /** Looks up a stored token. Without it, only the tokens of `loginLink` are valid. */
+  /** The control socket from which the cluster's tokens are read. Without it, they are not valid. */
+  readonly tokenSocket?: string;
+  /** Looks up a token that is stored on this machine. */
   readonly findToken?: (id: string) => TokenRecord | undefined;
   /** Receives logins and failed logins. */
   readonly logAccess?: (text: string) => void;
@@ -58,6 +63,7 @@ function apiRoutes(feed: Feed, { demo }: WebOptions, closing: AbortSignal): Hono
   api.get("/session", (c) => c.json({ viewer: c.get("viewer"), demo: demo !== undefined } satisfies SessionInfo));
   api.route("/", readRoutes(feed));
   api.route("/", traceRoutes(feed));
+  api.route("/", logRoutes(feed));
   api.route("/", actionRoutes(feed, closing));
   if (demo !== undefined) api.route("/demo", demoRoutes(demo));
   return api;
@@ -70,18 +76,21 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
     const text = `${address} is not a loopback address, so tokens would cross the network unencrypted. Give --cert and --key, or use an SSH tunnel.`;
     throw new SystoleError("tls-required", text);
   }
-  const linkTokens = new Map<string, TokenRecord>();
-  const findToken = (id: string) => linkTokens.get(id) ?? options.findToken?.(id);
-  const sessions = new Sessions({ findToken, epochMs, nowMs, log: options.logAccess ?? (() => {}) });
+  const { tokenSocket, publicUrl, logAccess: log = () => {} } = options;
+  const tokens = new TokenStore(
+    tokenSocket === undefined ? undefined : new ClusterTokens(tokenSocket, log),
+    options.findToken,
+  );
+  const sessions = new Sessions({ findToken: (id) => tokens.find(id), epochMs, nowMs, log });
   const app = new Hono<ServerEnv>();
   // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a node.
   const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
   const certificate = tls && new X509Certificate(tls.cert);
   const feed = new Feed(options.sockets, options.demo);
   const closing = new AbortController();
-  app.use(securityHeaders, requireOwnHost(certificate));
+  app.use(securityHeaders, requireOwnHost(certificate, options));
   app.route("/", pageRoutes());
-  app.route("/api", guarded(apiRoutes(feed, options, closing.signal), sessions, server.markAuthenticated));
+  app.route("/api", guarded(apiRoutes(feed, options, closing.signal), sessions, tokens, server.markAuthenticated));
   app.all("*", () => {
     throw new SystoleError("not-found", "The console has nothing at this address.");
   });
@@ -91,26 +100,32 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
     url,
     loginLink(name, role) {
       const { token, record } = issueToken({ name, role }, epochMs(), LINK_LIFETIME_HOURS * 3_600_000);
-      linkTokens.set(record.id, record);
+      tokens.addLink(record);
       // A browser does not send the fragment, so the token is in no request line.
-      return `${url}/#token=${token}`;
+      return `${publicUrl ?? `${url}/`}#token=${token}`;
     },
     async close() {
       closing.abort();
+      tokens.close();
       await Promise.all([server.close(), feed.close()]);
     },
   };
 }
 
-function guarded(api: Hono<ApiEnv>, sessions: Sessions, onAuthenticated: (socket: Socket) => void): Hono<ServerEnv> {
+function guarded(
+  api: Hono<ApiEnv>,
+  sessions: Sessions,
+  tokens: TokenStore,
+  onAuthenticated: (socket: Socket) => void,
+): Hono<ServerEnv> {
   return new Hono<ServerEnv>()
     .use(async (c, next) => {
       await next();
       c.header("cache-control", "no-store");
     })
     .use(requireOwnOrigin)
-    .route("/", loginRoutes(sessions))
-    .use(requireSession(sessions, onAuthenticated), jsonBody(MAX_BODY_BYTES))
+    .route("/", loginRoutes(sessions, tokens))
+    .use(requireSession(sessions, tokens, onAuthenticated), jsonBody(MAX_BODY_BYTES))
     .route("/", api);
 }
 

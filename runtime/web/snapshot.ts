@@ -1,5 +1,6 @@
 // Builds the state that every view of the console starts from. It is computed on every change, in time linear in the status.
 
+import { statusWithActivity } from "../client/diagnostics/activity.ts";
 import type { Cluster, ClusterStatus } from "../client/mod.ts";
 import { withRedactedAttributes } from "../model/status/attributes.ts";
 import { healthOf } from "../model/status/health.ts";
@@ -12,7 +13,7 @@ import type { Snapshot } from "./contract.ts";
 const MAX_PROBLEMS = 100;
 
 export async function readSnapshot(cluster: Cluster): Promise<Snapshot> {
-  return snapshotOf(await cluster.status());
+  return snapshotOf(await statusWithActivity(cluster.connection, () => cluster.status()));
 }
 
 export function snapshotOf(read: ClusterStatus): Snapshot {

@@ -5,6 +5,7 @@ import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
 import { BLOT, secretsInParameter } from "../../model/secrets.ts";
 import { RESOURCE_META_DESCRIPTIONS } from "../../model/validate/option-descriptions.ts";
 import { RESOURCE_META } from "../../model/validate/options.ts";
+import type { ValueKind } from "../../model/validate/values.ts";
 import type { Plugin } from "../plugins/catalogue.ts";
 
 export interface Field {
@@ -55,13 +56,18 @@ export function parameterFields(parameters: Plugin["parameters"]): Field[] {
   return fields.toSorted((one, other) => Number(other.required) - Number(one.required));
 }
 
+/** Of an option with this default. */
+export function choicesOf(preset: string | undefined, kind: ValueKind | undefined): Field["choices"] {
+  return BOOLEAN.includes(preset ?? "") ? BOOLEAN : kind?.words;
+}
+
 /** The common ones, and those that are set. */
 export function metaFields(values: Values, isClone = false): Field[] {
   const own = Object.keys(values).filter((name) => Object.hasOwn(RESOURCE_META, name));
   const descriptions = new Map(Object.entries(RESOURCE_META_DESCRIPTIONS));
   return [...new Set([...(isClone ? CLONE_META : []), ...COMMON_META, ...own])].map((name) => {
     const { text = "", without } = descriptions.get(name) ?? {};
-    const choices = BOOLEAN.includes(without ?? "") ? BOOLEAN : RESOURCE_META[name]?.words;
+    const choices = choicesOf(without, RESOURCE_META[name]);
     // No default is shown: the cluster's resource defaults and the enclosing group or clone may supply one.
     return { name, description: text, type: "string", required: false, ...given({ choices, value: values[name] }) };
   });

@@ -10,7 +10,6 @@ import { metaTarget } from "../../model/edits/meta.ts";
 import { competingSets, type OptionTarget, readOptions } from "../../model/edits/options.ts";
 import { findResource, type ResourcePlace } from "../../model/edits/plan.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { parseIntervalMs } from "../../model/values/duration.ts";
 import { hasCode, orThrow } from "../../os/errors.ts";
 import { findAgent, findDevice } from "../agents.ts";
 import type { Base } from "../change/types.ts";
@@ -19,6 +18,7 @@ import { findPlugin } from "../plugins/catalogue.ts";
 import { queryCib } from "../session.ts";
 import type { AgentKind } from "./agents.ts";
 import { type Field, HOST_FIELDS, metaFields, parameterFields, withValues } from "./fields.ts";
+import { isMonitor, timeoutFields } from "./timeouts.ts";
 
 export interface ResourceForm {
   readonly parameters: readonly Field[];
@@ -37,6 +37,7 @@ export interface EditForm extends ResourceForm {
   /** The configuration that the values are from. */
   readonly base: Base;
   readonly agent?: string;
+  readonly timeouts: readonly Field[];
   /** About the settings that the form leaves alone. */
   readonly notes: readonly string[];
 }
@@ -70,7 +71,8 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
       target,
       fields.map((field) => field.name),
     );
-  if (name !== "primitive") return { base, parameters: [], hosts: [], meta, notes: notesOn(metaTarget(place), meta) };
+  if (name !== "primitive")
+    return { base, parameters: [], hosts: [], meta, timeouts: [], notes: notesOn(metaTarget(place), meta) };
 
   const agent = shortName(attributes);
   const isDevice = attributes["class"] === "stonith";
@@ -87,6 +89,7 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
     parameters: fields.slice(hosts.length),
     hosts: fields.slice(0, hosts.length),
     meta,
+    timeouts: timeoutFields(place.element),
     notes: [...notesOn(target, fields), ...notesOn(metaTarget(place), meta), ...(monitors.length > 1 ? [several] : [])],
     ...given({ agent, monitor: monitors.length > 1 ? undefined : monitor }),
   };
@@ -131,7 +134,5 @@ async function availableParameters(connection: Connection, agent: string, isDevi
 }
 
 function monitorsOf(primitive: Element): Element[] {
-  return childrenNamed(childNamed(primitive, "operations"), "op").filter(
-    ({ attributes }) => attributes["name"] === "monitor" && parseIntervalMs(attributes["interval"]) > 0,
-  );
+  return childrenNamed(childNamed(primitive, "operations"), "op").filter(isMonitor);
 }

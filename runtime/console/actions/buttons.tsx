@@ -8,6 +8,7 @@ import { Icon } from "../ui/icon.tsx";
 import { CreateConstraintForm, EditConstraintForm } from "./constraint-form.tsx";
 import { MoreMenu, TaskButton } from "./menu.tsx";
 import { MoveForm } from "./move-form.tsx";
+import { PropertiesForm } from "./properties-form.tsx";
 import { CreateForm, EditForm } from "./resource-forms.tsx";
 import { allResources } from "./resources.ts";
 import type { Task } from "./task.ts";
@@ -53,29 +54,41 @@ export const CleanupButton = forAdministrators(({ resource }: { resource: string
   button("Clean up", { title: `Clean up ${resource}`, action: { action: "cleanup", resource } }, "small"),
 );
 
-export const NodeActions = forAdministrators(({ node: { name: node, standby, maintenance } }: { node: NodeStatus }) => (
+export const NodeActions = forAdministrators(
+  ({ node: { name: node, state, standby, maintenance } }: { node: NodeStatus }) => (
+    <>
+      {standby
+        ? button("End standby", { title: `End the standby of ${node}`, action: { action: "online", node } }, "small")
+        : button("Standby", { title: `Put ${node} in standby`, action: { action: "standby", node } }, "small")}
+      <MoreMenu of={node} isSmall>
+        {maintenanceButton(!maintenance, node)}
+        {button(
+          "Fence: power off",
+          { title: `Power ${node} off`, action: { action: "fence", node, power: "off" } },
+          "danger",
+        )}
+        {button(
+          "Fence: reboot",
+          { title: `Reboot ${node}`, action: { action: "fence", node, power: "reboot" } },
+          "danger",
+        )}
+        {(state === "unclean" || state === "pending") &&
+          button(
+            "Confirm that it is off",
+            { title: `Confirm that ${node} is powered off`, action: { action: "confirm-fence", node } },
+            "danger",
+          )}
+      </MoreMenu>
+    </>
+  ),
+);
+
+export const ClusterActions = forAdministrators(() => (
   <>
-    {standby
-      ? button("End standby", { title: `End the standby of ${node}`, action: { action: "online", node } }, "small")
-      : button("Standby", { title: `Put ${node} in standby`, action: { action: "standby", node } }, "small")}
-    <MoreMenu of={node} isSmall>
-      {maintenanceButton(!maintenance, node)}
-      {button(
-        "Fence: power off",
-        { title: `Power ${node} off`, action: { action: "fence", node, power: "off" } },
-        "danger",
-      )}
-      {button(
-        "Fence: reboot",
-        { title: `Reboot ${node}`, action: { action: "fence", node, power: "reboot" } },
-        "danger",
-      )}
-    </MoreMenu>
+    {maintenanceButton(!snapshot.value?.status.maintenance)}
+    {button("Properties", { title: "Edit the cluster properties", form: (props) => <PropertiesForm {...props} /> })}
   </>
 ));
-
-/** Maintenance of the whole cluster. */
-export const ClusterActions = forAdministrators(() => maintenanceButton(!snapshot.value?.status.maintenance));
 
 function maintenanceButton(enabled: boolean, node?: string) {
   const text = enabled ? "Start maintenance" : "End maintenance";

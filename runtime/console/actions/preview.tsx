@@ -10,7 +10,8 @@ import { Badge, Callout } from "../ui/status.tsx";
 
 const INTERRUPTIONS: Readonly<Record<string, string>> = { Stop: "Stops", Demote: "Demoted", Stall: "Stalls" };
 
-export function PreviewBody({ preview }: { preview: ActionPreview }) {
+/** Without `isPlanned`, the lack of steps does not mean that nothing follows. */
+export function PreviewBody({ preview, isPlanned }: { preview: ActionPreview; isPlanned: boolean }) {
   const { unchanged, veto, risks, warnings, notes, steps, diff, command } = preview;
   return (
     <>
@@ -32,7 +33,7 @@ export function PreviewBody({ preview }: { preview: ActionPreview }) {
       ))}
       {(unchanged === undefined || notes.length > 0) && (
         <Section title="What follows" aside={unchanged === undefined && <Impact steps={steps} />}>
-          {unchanged === undefined && <Steps steps={steps} />}
+          {unchanged === undefined && isPlanned && <Steps steps={steps} />}
           {notes.map((text) => (
             <p key={text} class="muted small-text">
               {text}

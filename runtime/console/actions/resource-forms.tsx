@@ -151,11 +151,16 @@ export function EditForm({ kind, resource, onPreview, reloads }: FormProps & { k
   const form = useQuery("editForm", { id: resource }, reloads);
   const settings = useSettings(form.data);
   const { parameters = {}, meta = {}, monitor } = settings ?? {};
-  const isChanged = monitor !== undefined || Object.keys({ ...parameters, ...meta }).length > 0;
+  const [timeoutEdits, setTimeoutEdits] = useState<Edits>(new Map());
+  const timeouts = changedValues(form.data?.timeouts ?? [], timeoutEdits);
+  const isChanged = monitor !== undefined || Object.keys({ ...parameters, ...meta, ...timeouts }).length > 0;
   const submit = () => {
     if (form.data === undefined || !isChanged) return;
     const interval = monitor !== undefined && { monitor: monitor === "" ? (false as const) : monitor };
-    onPreview({ action: { action: "update", kind, resource, parameters, meta, ...interval }, base: form.data.base });
+    onPreview({
+      action: { action: "update", kind, resource, parameters, meta, timeouts, ...interval },
+      base: form.data.base,
+    });
   };
   return (
     <Pane
@@ -166,16 +171,21 @@ export function EditForm({ kind, resource, onPreview, reloads }: FormProps & { k
     >
       <ReloadNotice reloads={reloads} />
       <Loaded of={form}>
-        {({ agent, notes }) => (
+        {({ agent, notes, timeouts: fields }) => (
           <>
             <p class="muted">
-              {agent && `Agent: ${agent}. `}Only what you change is sent. Rules, operations and all else stay as they
-              are.
+              {agent && `Agent: ${agent}. `}Only what you change is sent. Rules and all else stay as they are.
             </p>
             {notes.map((text) => (
               <Callout key={text} tone="info" title={text} />
             ))}
             {settings?.fields}
+            {fields.length > 0 && (
+              <details class="action-group" open={fields.some(({ value }) => value)}>
+                <summary>Timeouts</summary>
+                <Fields fields={fields} edits={timeoutEdits} onEdit={setTimeoutEdits} />
+              </details>
+            )}
           </>
         )}
       </Loaded>

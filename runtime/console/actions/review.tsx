@@ -123,14 +123,14 @@ function Confirmation({ preview, action, back, reason, onReason, onApply }: Conf
           // The second click of a double click was meant for the button that was here before.
           onClick={(event) => event.detail > 1 && event.preventDefault()}
         >
-          {action.action === "fence" ? `Fence ${confirmation}` : "Apply"}
+          {applyLabel(action)}
         </button>
       )}
     </>
   );
   return (
     <Pane label="Preview" buttons={buttons} onSubmit={apply}>
-      <PreviewBody preview={preview} />
+      <PreviewBody preview={preview} isPlanned={action.action !== "confirm-fence"} />
       {isPossible && diff && (
         <TextField
           label="Reason"
@@ -145,6 +145,11 @@ function Confirmation({ preview, action, back, reason, onReason, onApply }: Conf
       )}
     </Pane>
   );
+}
+
+function applyLabel(action: PreviewRequest["action"]): string {
+  if (action.action === "confirm-fence") return `${action.node} is off`;
+  return action.action === "fence" ? `Fence ${action.node}` : "Apply";
 }
 
 function Applying({

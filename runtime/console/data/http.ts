@@ -4,8 +4,10 @@ import { signal } from "@preact/signals";
 import type { LoginResult } from "../../web/auth/routes.ts";
 import type { ApiFailure } from "../../web/contract.ts";
 
-/** The name in the browser's storage, and of the header. runtime/web/auth/sessions.ts says what the key is for. */
-const CHANGE_KEY = "systole-change-key";
+/** runtime/web/auth/sessions.ts says what the key is for. */
+const CHANGE_KEY_HEADER = "systole-change-key";
+/** Its name in the browser's storage, which consoles below different paths of one proxy share. */
+const CHANGE_KEY = `${CHANGE_KEY_HEADER} ${location.pathname}`;
 
 /** Why the page has no session. Any request may find that out. */
 export const loggedOut = signal<ApiFailure | undefined>(undefined);
@@ -24,10 +26,10 @@ export class RequestError extends Error implements ApiFailure {
 
 /** A GET, or with a body a POST. The server is of the same build, so its response is not validated. */
 export async function request<Result>(path: string, body?: unknown): Promise<Result> {
-  const headers = { "content-type": "application/json", [CHANGE_KEY]: localStorage.getItem(CHANGE_KEY) ?? "" };
+  const headers = { "content-type": "application/json", [CHANGE_KEY_HEADER]: localStorage.getItem(CHANGE_KEY) ?? "" };
   const post = { method: "POST", headers, body: JSON.stringify(body) };
   try {
-    const response = await fetch(`/api/${path}`, body === undefined ? {} : post);
+    const response = await fetch(`api/${path}`, body === undefined ? { headers } : post);
     const content = await response.json();
     if (response.status === 401 && loggedOut.peek() === undefined) loggedOut.value = content;
     if (!response.ok) throw new RequestError(content);

@@ -67,7 +67,7 @@ class LiveFeed {
     this.#disconnect();
     const watchdog = new Watchdog(Date.now());
     this.#tickTimer = setInterval(() => this.#reconnectAfter(watchdog.tick(Date.now())), TICK_MS);
-    this.#source = new EventSource("/api/feed");
+    this.#source = new EventSource("api/feed");
     this.#source.onmessage = ({ data }) => {
       const message: FeedMessage = JSON.parse(data);
       watchdog.received();
@@ -87,7 +87,7 @@ class LiveFeed {
     this.#open();
   }
 
-  /** An EventSource does not tell why it failed. If the login has ended, this request leads to the login page. */
+  /** An EventSource does not tell why it failed. This request resumes the session on another server, or leads to the login page. */
   async #checkSession(): Promise<void> {
     if (this.#isCheckingSession) return;
     this.#isCheckingSession = true;

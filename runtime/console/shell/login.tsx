@@ -41,7 +41,7 @@ export function LoginScreen({ reason, onLogin }: { reason: ApiFailure; onLogin: 
         </button>
       </form>
       <div class="login-help">
-        <p class="muted">No token? An administrator creates one on the machine that runs this console:</p>
+        <p class="muted">No token? An administrator creates one on a node:</p>
         <Command text="systole web token create NAME" />
       </div>
     </Screen>

@@ -11,6 +11,7 @@ import { Account } from "./account.tsx";
 import { Banners } from "./banners.tsx";
 import { CurrentView, SECTIONS } from "./sections.tsx";
 import { ThemeButton } from "./theme.tsx";
+import { TimeZonePicker } from "./time-zone.tsx";
 import "./shell.css";
 
 export function Shell() {
@@ -50,6 +51,9 @@ export function Shell() {
         <main ref={main} tabIndex={-1} class={freshness.value.state === "stale" ? "stale" : undefined}>
           <Content key={path} />
         </main>
+        <footer class="page-footer">
+          <TimeZonePicker />
+        </footer>
       </div>
       <ActionDialog />
     </div>

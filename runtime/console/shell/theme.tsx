@@ -1,16 +1,10 @@
 // Switches between light and dark. Until it is used, the page follows the system.
 
+import { withStorage } from "../data/storage.ts";
 import { Icon } from "../ui/icon.tsx";
 
 const KEY = "systole-theme";
 const { dataset } = document.documentElement;
-
-/** A browser may deny storage, as some do for local files. The choice then lasts until the next reload. */
-function withStorage(use: (storage: Storage) => void): void {
-  try {
-    use(localStorage);
-  } catch {}
-}
 
 export function restoreTheme(): void {
   withStorage((storage) => {

@@ -1,5 +1,7 @@
 // Formats durations, counts and times. The overview uses no Intl, whose first use takes a browser 100 to 200 ms.
 
+import { offsetMinutes, offsetText } from "../data/time-zone.ts";
+
 export function duration(ms: number): string {
   if (ms < 999.5) return `${Math.round(ms)} ms`;
   if (ms < 59_950) return `${(ms / 1_000).toFixed(1).replace(/\.0$/, "")} s`;
@@ -32,19 +34,26 @@ export function compareNames(a: string, b: string): number {
   return collator.compare(a, b);
 }
 
-/** `09:05:00`, in the browser's time zone. */
-export function clock(date: Date): string {
-  return date.toTimeString().slice(0, 8);
+/** The day and the time of day in the chosen time zone. */
+function wallClock(date: Date) {
+  const [, day, month, year, time = ""] = new Date(date.getTime() + offsetMinutes(date) * 60_000)
+    .toUTCString()
+    .split(" ");
+  return { day: `${month} ${Number(day)}`, year, time };
 }
 
-/** In the browser's time zone, with the date unless it is today. */
+/** `09:05:00`, in the chosen time zone. */
+export function clock(date: Date): string {
+  return wallClock(date).time;
+}
+
+/** In the chosen time zone, with the date unless it is today. */
 export function Time({ epochMs }: { epochMs: number }) {
   const date = new Date(epochMs);
-  const day = date.toDateString();
-  const [, month] = day.split(" ");
+  const [{ day, year, time }, today] = [wallClock(date), wallClock(new Date())];
   return (
-    <time dateTime={date.toISOString()} title={date.toString()}>
-      {day === new Date().toDateString() ? clock(date) : `${month} ${date.getDate()}, ${clock(date)}`}
+    <time dateTime={date.toISOString()} title={`${day}, ${year}, ${time} ${offsetText(date)}`}>
+      {day === today.day && year === today.year ? time : `${day}, ${time}`}
     </time>
   );
 }

@@ -1,5 +1,6 @@
 // Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
@@ -17,7 +18,7 @@ import {
   refusedOption,
   setOption,
 } from "./options.ts";
-import { type EditResult, findNode, type NodePlace, plan } from "./plan.ts";
+import { type EditPlan, type EditResult, findNode, joinPlans, type NodePlace, plan } from "./plan.ts";
 
 const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
 
@@ -139,6 +140,21 @@ export function nodeAttributeEdits(
 
 export function clusterProperties(cib: Element): Record<string, string> {
   return readOptions(propertyTarget(cib));
+}
+
+/** All or none. An empty value deletes. */
+export function propertiesEdits(cib: Element, values: Readonly<Record<string, string>>): EditResult {
+  const parts: EditPlan[] = [];
+  let now = cib;
+  for (const [name, value] of Object.entries(values)) {
+    const part = propertyEdits(now, name, value || undefined);
+    if ("refused" in part) return part;
+    const edited = applyEdits(now, part.edits);
+    if (!edited.ok) return { refused: edited.reason, code: edited.code };
+    now = edited.cib;
+    parts.push(part);
+  }
+  return joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
 }
 
 /** Sets or deletes (undefined) a cluster property. Unknown names are rejected unless `anyName` is set. */

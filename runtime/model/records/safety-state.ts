@@ -31,6 +31,11 @@ export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromB
 /** The prefix of resources' shared records (shared-record.ts). */
 export const RECORD_PREFIX = "systole-record-";
 
+/** The console's records (web-tokens.ts). A token in a backup may have been revoked since. */
+export const WEB_PREFIX = "systole-web-";
+export const WEB_TOKEN: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}token-` };
+export const WEB_REVOCATION: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}revoked-`, fromBackup: true };
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -50,6 +55,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would name replicas as in sync that have fallen behind since.
   { of: "cluster", name: RECORD_PREFIX },
+  WEB_TOKEN,
+  WEB_REVOCATION,
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },

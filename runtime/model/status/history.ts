@@ -26,7 +26,7 @@ export interface ResourceOnNode {
   readonly orphanOnFail: string | undefined;
 }
 
-const PENDING: Readonly<Record<string, string>> = {
+export const PENDING: Readonly<Record<string, string>> = {
   start: "starting",
   stop: "stopping",
   promote: "promoting",

@@ -9,8 +9,10 @@ import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
 import { MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
+import { activitySchema } from "../peer/activity.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
 import { eventQuerySchema } from "../peer/events.ts";
@@ -271,6 +273,16 @@ export const API = {
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
+  /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an earlier release. */
+  activity: { params: empty, result: Type.Object({ activity: Type.Optional(activitySchema) }, closed) },
+  /** Returns the hashes of the web console's tokens, and the revocations. Without `hasQuorum`, they may be out of date. */
+  "web-tokens": {
+    params: empty,
+    result: Type.Object(
+      { tokens: Type.Array(TokenRecord), revocations: Type.Array(Revocation), hasQuorum: Type.Boolean() },
+      closed,
+    ),
+  },
   /**
    * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature level 6), an
    * administrator still gets the output of services that failures quote.

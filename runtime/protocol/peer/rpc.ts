@@ -6,6 +6,7 @@
 import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
+import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
@@ -88,6 +89,8 @@ const METHODS = {
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
+  /** Tells what the coordinator is doing. The timeout is short, because a live view waits for it while the coordinator fails. Needs feature level 6. */
+  activity: { params: {}, result: activitySchema.properties, timeoutMs: 300, isDiagnostic: true },
   /** Tells when each peer was last heard on each link. Needs feature level 5. */
   links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
   /** Reads the output of services. The timeout covers a log file and a secret on file systems that hang. Needs feature level 6. */

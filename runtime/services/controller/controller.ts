@@ -127,10 +127,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#engine.pendingOperations.all.map(({ operation }) => operation);
   }
 
-  get inFlight(): readonly { readonly what: string; readonly sinceMs: number; readonly node: NodeId }[] {
+  get inFlight() {
     return this.#engine.pendingOperations.all.map((pending) => ({
       what: `${pending.operation.action} of ${pending.operation.resource.id} on ${nodeName(this.#config, pending.node)}`,
       sinceMs: pending.sinceMs,
+      action: pending.operation.action,
+      resource: pending.operation.resource.id,
       node: pending.node,
     }));
   }

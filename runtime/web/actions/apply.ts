@@ -2,11 +2,14 @@
 
 import { harmsOf, requireBase, requireNoNewHarm } from "../../client/change/approval.ts";
 import type { Approval } from "../../client/change/types.ts";
+import { confirmFenced } from "../../client/fencing.ts";
 import type { ApplyOptions, Cluster } from "../../client/mod.ts";
+import { confirmableNode } from "../../client/nodes/confirmation-plan.ts";
 import { planFence } from "../../client/nodes/fence-plan.ts";
 import { planCleanup } from "../../client/resources/cleanup-plan.ts";
 import { queryCib } from "../../client/session.ts";
 import { awaitGoal } from "../../client/wait/await-goal.ts";
+import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { changeOf } from "./changes.ts";
@@ -28,6 +31,12 @@ export async function applyAction(
   try {
     if (action.action === "fence") {
       return { state: "done", text: await fenceApproved(cluster, action, approval, options), details: [] };
+    }
+    if (action.action === "confirm-fence") {
+      // The node may have come back since the preview.
+      const node = await confirmableNode(cluster.connection, action.node);
+      const text = await confirmFenced(cluster.connection, node, given({ signal: options.signal }));
+      return { state: "done", text, details: [] };
     }
     if (action.action === "cleanup") {
       const { text, starting } = await cleanupApproved(cluster, action, approval, options);

@@ -2,14 +2,17 @@
 
 import { constraintWords } from "../../client/forms/constraint.ts";
 import type { Change, Cluster } from "../../client/mod.ts";
+import { setProperties } from "../../client/options.ts";
 import { given } from "../../kernel/objects.ts";
 import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
+import { readOperations } from "../../model/edits/operation-syntax.ts";
 import { BLOT } from "../../model/secrets.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
+import { timeoutOptions } from "./commands.ts";
 import type { Action, ActionOf } from "./contract.ts";
 
 /** The others are requests to the cluster. */
-export type ChangeAction = Exclude<Action, ActionOf<"cleanup" | "fence">>;
+export type ChangeAction = Exclude<Action, ActionOf<"cleanup" | "fence" | "confirm-fence">>;
 
 export async function changeOf(cluster: Cluster, action: ChangeAction): Promise<Change> {
   const { resources, nodes, constraints } = cluster;
@@ -37,8 +40,11 @@ export async function changeOf(cluster: Cluster, action: ChangeAction): Promise<
     }
     case "update": {
       const { parameters, meta, monitor } = action;
-      return owner.update(action.resource, { parameters, meta, ...given({ monitor }) });
+      const operations = { set: orThrow(readOperations(timeoutOptions(action))) };
+      return owner.update(action.resource, { parameters, meta, operations, ...given({ monitor }) });
     }
+    case "properties":
+      return setProperties(cluster.connection, action.values);
     case "delete":
       return owner.delete(action.resource, given({ force: action.force }));
     case "add-constraint":

@@ -8,6 +8,7 @@ type IsSecret = (name: string, value: string) => boolean;
 
 /** A secret becomes a shell variable that has to be set, so that a pasted command never writes a placeholder. */
 export function commandOf(action: Action, isSecret: IsSecret): string {
+  if (action.action === "properties") return Object.entries(action.values).map(propertyCommand).join(" && ");
   const pairs = "parameters" in action ? Object.entries(action.parameters) : [];
   const plain = pairs.filter(([name, value]) => !isSecret(name, value));
   const secret = pairs.filter((pair) => !plain.includes(pair));
@@ -18,7 +19,16 @@ export function commandOf(action: Action, isSecret: IsSecret): string {
   return commandLine(...wordsOf(action), ...pairFlags("--param", plain)) + variables.join("");
 }
 
-function wordsOf(action: Action): string[] {
+function propertyCommand([name, value]: readonly [string, string]): string {
+  return value === "" ? commandLine("property", "delete", name) : commandLine("property", "set", name, value);
+}
+
+/** The values of `--op`. */
+export function timeoutOptions({ timeouts = {} }: ActionOf<"update">): string[] {
+  return Object.entries(timeouts).map(([operation, timeout]) => `${operation} timeout=${timeout}`);
+}
+
+function wordsOf(action: Exclude<Action, ActionOf<"properties">>): string[] {
   switch (action.action) {
     case "start":
     case "stop":
@@ -37,13 +47,21 @@ function wordsOf(action: Action): string[] {
       return ["maintenance", action.enabled ? "on" : "off", ...flags({ node: action.node })];
     case "fence":
       return ["fence", action.node, ...flags({ action: action.power })];
+    case "confirm-fence":
+      return ["fence", "confirm", action.node];
     case "create": {
       const { resource, agent, group, clone, disabled } = action;
       const placement = flags({ group, clone: clone === "clone", promotable: clone === "promotable", disabled });
       return [nounOf(action), "create", resource, agent, ...placement, ...settings(action)];
     }
     case "update":
-      return [nounOf(action), "update", action.resource, ...settings(action)];
+      return [
+        nounOf(action),
+        "update",
+        action.resource,
+        ...settings(action),
+        ...timeoutOptions(action).flatMap((text) => ["--op", text]),
+      ];
     case "delete":
       return [nounOf(action), "delete", action.resource, ...flags({ force: action.force })];
     case "add-constraint":

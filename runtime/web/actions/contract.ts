@@ -10,6 +10,12 @@ const optional = Type.Optional;
 const name = Type.String({ pattern: "^[^\\s*-][^\\s*]*$", maxLength: 256 });
 /** In an update, an empty value deletes the name. */
 const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), closed);
+/** By operation, as `--op` names it: `stop`, `monitor interval=10s role=Promoted`. An empty value restores the default. */
+const timeouts = Type.Record(
+  Type.String({ pattern: "^[a-z_-]+( (interval|role)=[^\\s,]+)*$" }),
+  Type.String({ pattern: "^[^\\s,]*$" }),
+  closed,
+);
 const kind = Type.Enum(["resource-agent", "fence-device"]);
 
 function action<Name extends string, Members extends Type.TProperties>(action: Name, members: Members) {
@@ -33,6 +39,8 @@ const ActionSchema = Type.Union([
   action("online", { node: name }),
   action("maintenance", { enabled: Type.Boolean(), node: optional(name) }),
   action("fence", { node: name, power: Type.Enum(["off", "reboot"]) }),
+  action("confirm-fence", { node: name }),
+  action("properties", { values: pairs }),
   action("create", {
     kind,
     resource: name,
@@ -50,6 +58,7 @@ const ActionSchema = Type.Union([
     parameters: pairs,
     meta: pairs,
     monitor: optional(Type.Union([name, Type.Literal(false)])),
+    timeouts: optional(timeouts),
   }),
   action("delete", { kind, resource: name, force: optional(Type.Boolean()) }),
   action("add-constraint", { constraint: ConstraintSchema, id: optional(name) }),

@@ -4,7 +4,9 @@ import { harmsOf, interrupts, requireBase } from "../../client/change/approval.t
 import { redactedDiff } from "../../client/change/redacted-diff.ts";
 import type { NewParameters, Secrets } from "../../client/change/secrets.ts";
 import type { Approval, Plan, Preview } from "../../client/change/types.ts";
+import { confirmationWarning } from "../../client/fencing.ts";
 import type { Cluster } from "../../client/mod.ts";
+import { confirmableNode } from "../../client/nodes/confirmation-plan.ts";
 import { planFence } from "../../client/nodes/fence-plan.ts";
 import { planCleanup } from "../../client/resources/cleanup-plan.ts";
 import { queryCib } from "../../client/session.ts";
@@ -54,6 +56,7 @@ function newParameters(action: Action): NewParameters {
 
 function findings(cluster: Cluster, action: Action, secrets: Secrets): Promise<Findings> {
   if (action.action === "fence") return fenceFindings(cluster, action.node);
+  if (action.action === "confirm-fence") return confirmationFindings(cluster, action.node);
   if (action.action === "cleanup") return cleanupFindings(cluster, action.resource);
   return changeFindings(cluster, action, secrets);
 }
@@ -103,6 +106,20 @@ async function fenceFindings({ connection }: Cluster, name: string): Promise<Fin
     risks,
     warnings: [...warnings, ...(node === connection.hello.node ? [own] : [])],
     notes: [`${node} loses power at once. Its services are not stopped first.`],
+    confirmation: node,
+  };
+}
+
+async function confirmationFindings({ connection }: Cluster, name: string): Promise<Findings> {
+  const node = await confirmableNode(connection, name);
+  return {
+    harms: [],
+    steps: [],
+    risks: [{ code: "runs-twice", text: confirmationWarning(node) }],
+    warnings: [],
+    notes: [
+      `Nothing is switched off. The cluster takes your word that ${node} has no power, and recovers its resources on other nodes.`,
+    ],
     confirmation: node,
   };
 }

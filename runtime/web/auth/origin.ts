@@ -1,11 +1,12 @@
 // Keeps other web sites out: checks of Host and Origin, and the headers that confine the page.
 
 import type { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
+import { BlockList, isIP, isIPv6 } from "node:net";
 import type { MiddlewareHandler } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { SystoleError } from "../../os/errors.ts";
 import { isLoopback } from "../../os/http/address.ts";
+import type { ServerEnv } from "../context.ts";
 
 const [NONE, SELF] = ["'none'", "'self'"];
 
@@ -30,22 +31,56 @@ export const securityHeaders = secureHeaders({
   strictTransportSecurity: false,
 });
 
-/** Refuses a name that somebody else could point at this server (DNS rebinding). Any port is accepted, because a tunnel changes it. */
-export function requireOwnHost(certificate: X509Certificate | undefined): MiddlewareHandler {
+/** What the administrator has said about a reverse proxy. No header of a request can replace it. */
+export interface ProxyOptions {
+  /** Where browsers open the console. Its path ends with a slash. */
+  readonly publicUrl?: URL | undefined;
+  /** The addresses whose X-Forwarded-For is believed. */
+  readonly trustedProxies?: readonly string[] | undefined;
+}
+
+/** Sets `client`. */
+export function requireOwnHost(
+  certificate: X509Certificate | undefined,
+  { publicUrl, trustedProxies = [] }: ProxyOptions,
+): MiddlewareHandler<ServerEnv> {
+  const proxies = new BlockList();
+  for (const address of trustedProxies) proxies.addAddress(address, familyOf(address));
+
   return (c, next) => {
-    const { hostname, protocol } = new URL(c.req.url);
-    const host = hostname.replace(/^\[|\]$/g, "");
-    const isLocal = host === "localhost" || isLoopback(host);
-    const isCertified = certificate !== undefined && (isIP(host) !== 0 || certificate.checkHost(host) !== undefined);
-    if ((isLocal || isCertified) && protocol === (certificate === undefined ? "http:" : "https:")) return next();
-    const allowed = certificate === undefined ? "localhost or 127.0.0.1" : "a name in its certificate";
-    throw new SystoleError("foreign-origin", `The console does not answer to this host name. Open it as ${allowed}.`);
+    const base = baseOf(new URL(c.req.url), certificate, publicUrl);
+    const peer = c.env.incoming.socket.remoteAddress ?? "";
+    // The proxy appends its own peer. What comes before that is the client's claim.
+    const forwarded = c.req.header("x-forwarded-for")?.split(",").at(-1)?.trim() ?? "";
+    const isForwarded = isIP(forwarded) !== 0 && proxies.check(peer, familyOf(peer));
+    c.set("client", { base, address: isForwarded ? forwarded : peer });
+    return next();
   };
 }
 
+function familyOf(address: string) {
+  return isIPv6(address) ? "ipv6" : "ipv4";
+}
+
+/** Refuses a name that somebody else could point at this server (DNS rebinding). Without a proxy, any port is accepted, because a tunnel changes it. */
+function baseOf(url: URL, certificate: X509Certificate | undefined, publicUrl: URL | undefined): URL {
+  if (publicUrl !== undefined && new URL(`${publicUrl.protocol}//${url.host}`).host === publicUrl.host)
+    return publicUrl;
+
+  const host = url.hostname.replace(/^\[|\]$/g, "");
+  const isLocal = host === "localhost" || isLoopback(host);
+  const isCertified = certificate !== undefined && (isIP(host) !== 0 || certificate.checkHost(host) !== undefined);
+  if ((isLocal || isCertified) && url.protocol === (certificate === undefined ? "http:" : "https:"))
+    return new URL(url.origin);
+
+  const allowed = certificate === undefined ? "localhost or 127.0.0.1" : "a name in its certificate";
+  const text = `The console does not answer to this host name. Open it as ${allowed}. Behind a reverse proxy, give --public-url, and pass the Host header on.`;
+  throw new SystoleError("foreign-origin", text);
+}
+
 /** SameSite is not enough: a page on another port of the same host is the same site. */
-export const requireOwnOrigin: MiddlewareHandler = (c, next) => {
-  const { origin } = new URL(c.req.url);
+export const requireOwnOrigin: MiddlewareHandler<ServerEnv> = (c, next) => {
+  const { origin } = c.get("client").base;
   const isOwn = (c.req.header("origin") ?? origin) === origin;
   if (isOwn && ["same-origin", "none"].includes(c.req.header("sec-fetch-site") ?? "none")) return next();
   throw new SystoleError("foreign-origin", "The request came from another web site, so it was refused.");

@@ -11,9 +11,13 @@ import type { ServerEnv } from "../context.ts";
 import { checkedInput } from "../input.ts";
 import { jsonBody } from "../json-body.ts";
 import type { Session, Sessions } from "./sessions.ts";
+import { idOf } from "./token.ts";
+import type { TokenStore } from "./token-store.ts";
 
 /** Every other route needs an administrator, also one that is added later. */
 const READER_ROUTES = /^(GET \/api\/(session|feed)|POST \/api\/query\/[^/]+)$/;
+/** It only reports. A fence or a standby may cost the quorum while the page waits for its result. */
+const OUTCOME_PATH = "/api/action/outcome";
 const CHANGE_KEY_HEADER = "systole-change-key";
 const MAX_LOGIN_BYTES = 4 * 1024;
 /** How long an open response, such as the feed, may outlast its session. */
@@ -25,11 +29,12 @@ const Login = Type.Object({ token: Type.String() });
 export type LoginResult = Pick<Session, "changeKey">;
 
 /** These need no session. */
-export function loginRoutes(sessions: Sessions): Hono<ServerEnv> {
+export function loginRoutes(sessions: Sessions, tokens: TokenStore): Hono<ServerEnv> {
   return new Hono<ServerEnv>()
     .post("/login", jsonBody(MAX_LOGIN_BYTES), async (c) => {
       const { token } = checkedInput(Login, await c.req.json());
-      const { id, changeKey } = sessions.logIn(token, c.env.incoming.socket.remoteAddress ?? "");
+      await tokens.refresh(idOf(token) !== undefined);
+      const { id, changeKey } = sessions.logIn(token, c.get("client").address);
       const { name, options } = cookieOf(c);
       sessions.logOut(getCookie(c, name) ?? "");
       setCookie(c, name, id, options);
@@ -44,13 +49,24 @@ export function loginRoutes(sessions: Sessions): Hono<ServerEnv> {
 
 export function requireSession(
   sessions: Sessions,
+  tokens: TokenStore,
   onAuthenticated: (socket: Socket) => void,
 ): MiddlewareHandler<ServerEnv> {
-  return (c, next) => {
-    const session = sessions.authenticate(getCookie(c, cookieOf(c).name));
-    if (!READER_ROUTES.test(`${c.req.method} ${c.req.path}`)) authorizeChange(session, c.req.header(CHANGE_KEY_HEADER));
+  return async (c, next) => {
+    const [id, changeKey] = [getCookie(c, cookieOf(c).name), c.req.header(CHANGE_KEY_HEADER)];
+    const isChange = !READER_ROUTES.test(`${c.req.method} ${c.req.path}`);
+    // Only a known session can make the node work.
+    if (id !== undefined) await tokens.refresh(isChange && !sessions.isUnknown(id));
+    if (id !== undefined && changeKey) sessions.resume(id, changeKey, c.get("client").address);
+
+    const session = sessions.authenticate(id);
+    if (isChange) authorizeChange(session, changeKey);
+    if (isChange && c.req.path !== OUTCOME_PATH) tokens.requireCurrent(session.tokenId);
     onAuthenticated(c.env.incoming.socket);
-    endWithSession(c.env.outgoing, () => sessions.authenticate(session.id));
+    endWithSession(c.env.outgoing, async () => {
+      await tokens.refresh();
+      sessions.authenticate(session.id);
+    });
     c.set("viewer", session.viewer);
     return next();
   };
@@ -68,22 +84,18 @@ function authorizeChange({ viewer, changeKey }: Session, given = ""): void {
     throw new SystoleError("session-ended", "This browser has lost a part of its session, so nothing was changed.");
 }
 
-function endWithSession(response: ServerResponse, authenticate: () => void): void {
-  const timer = setInterval(() => {
-    try {
-      authenticate();
-    } catch {
-      clearInterval(timer);
-      response.destroy();
-    }
-  }, RECHECK_INTERVAL_MS).unref();
+function endWithSession(response: ServerResponse, authenticate: () => Promise<void>): void {
+  // The client may have left while the tokens were read.
+  if (response.destroyed) return;
+  const timer = setInterval(() => authenticate().catch(() => response.destroy()), RECHECK_INTERVAL_MS).unref();
   response.once("close", () => clearInterval(timer));
 }
 
-/** The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie. */
-function cookieOf(c: Context) {
-  const { port, protocol } = new URL(c.req.url);
+/** The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie. `__Host-` allows no path but the root. */
+function cookieOf(c: Context<ServerEnv>) {
+  const { port, protocol, pathname: path } = c.get("client").base;
   const secure = protocol === "https:";
-  const options = { path: "/", httpOnly: true, sameSite: "Strict", secure } as const;
-  return { name: `${secure ? "__Host-" : ""}systole-session-${port}`, options };
+  const prefix = path === "/" ? "__Host-" : "__Secure-";
+  const options = { path, httpOnly: true, sameSite: "Strict", secure } as const;
+  return { name: `${secure ? prefix : ""}systole-session-${port}`, options };
 }

@@ -1,13 +1,18 @@
 // Exchanges tokens for sessions. Sessions live in memory, and each is valid only as long as its token.
+//
+// The two secrets of a session are shares of its token. A console that does not know the session, after a failover or a restart, joins them and checks the
+// token. So no session is replicated, and nothing that the cluster stores can be turned into one.
 
-import { randomBytes } from "node:crypto";
-import { SystoleError } from "../../os/errors.ts";
+import { hasCode, SystoleError } from "../../os/errors.ts";
 import type { Viewer } from "../contract.ts";
 import { Throttle } from "./throttle.ts";
-import { idOf, isExpired, matches, type TokenRecord } from "./token.ts";
+import { idOf, isExpired, joinToken, matches, splitToken, type TokenRecord } from "./token.ts";
 
 /** A further login ends the token's oldest session. */
 export const MAX_SESSIONS_PER_TOKEN = 100;
+
+/** Of the sessions that have ended here, so many cannot be resumed. */
+const MAX_ENDED = 10_000;
 
 export interface Session {
   /** The value of the cookie. */
@@ -34,6 +39,8 @@ export class Sessions {
   readonly #options: SessionsOptions;
   /** Oldest first. One whose token is no longer valid stays, so that its page can say why it ended. */
   readonly #sessions = new Map<string, Session>();
+  /** Oldest first. A request that was under way at a logout must not bring its session back. */
+  readonly #ended = new Set<string>();
   readonly #throttle = new Throttle();
 
   constructor(options: SessionsOptions) {
@@ -43,13 +50,25 @@ export class Sessions {
   /** @throws SystoleError `token-invalid`, `token-expired`, `too-many-logins` */
   logIn(token: string, address: string): Session {
     const record = this.#verify(token, address);
-    const { id: tokenId, name, role } = record;
-    const session = { id: randomSecret(), changeKey: randomSecret(), tokenId, viewer: { name, role } };
-    this.#sessions.set(session.id, session);
-    const ofToken = [...this.#sessions.values()].filter((other) => other.tokenId === tokenId);
-    for (const old of ofToken.slice(0, -MAX_SESSIONS_PER_TOKEN)) this.logOut(old.id);
-    this.#options.log(`${name} logged in from ${address} as ${role}, with token ${tokenId}.`);
-    return session;
+    const [id, changeKey] = splitToken(token);
+    this.#options.log(`${record.name} logged in from ${address} as ${record.role}, with token ${record.id}.`);
+    return this.#open(id, changeKey, record);
+  }
+
+  isUnknown(id: string): boolean {
+    return !this.#sessions.has(id) && !this.#ended.has(id);
+  }
+
+  /** Takes over a session that another server has opened. It counts as a login. @throws SystoleError `token-expired`, `too-many-logins` */
+  resume(id: string, changeKey: string, address: string): void {
+    if (!this.isUnknown(id)) return;
+    try {
+      const record = this.#verify(joinToken(id, changeKey), address);
+      this.#options.log(`${record.name} resumed a session from ${address} as ${record.role}, with token ${record.id}.`);
+      this.#open(id, changeKey, record);
+    } catch (error) {
+      if (!hasCode(error, "token-invalid")) throw error;
+    }
   }
 
   /** @throws SystoleError `login-required`, `session-ended`, `token-revoked`, `token-expired` */
@@ -57,7 +76,7 @@ export class Sessions {
     if (id === undefined) throw new SystoleError("login-required", "You are not logged in.");
     const session = this.#sessions.get(id);
     if (session === undefined)
-      throw new SystoleError("session-ended", "Your session has ended, perhaps because the console was restarted.");
+      throw new SystoleError("session-ended", "Your session has ended, or its token is not valid on this console.");
     const record = this.#options.findToken(session.tokenId);
     if (record === undefined) throw new SystoleError("token-revoked", "Your token was revoked.");
     if (isExpired(record, this.#options.epochMs())) throw expired();
@@ -65,7 +84,17 @@ export class Sessions {
   }
 
   logOut(id: string): void {
-    this.#sessions.delete(id);
+    if (this.#sessions.delete(id)) this.#ended.add(id);
+    const [oldest = ""] = this.#ended;
+    if (this.#ended.size > MAX_ENDED) this.#ended.delete(oldest);
+  }
+
+  #open(id: string, changeKey: string, { id: tokenId, name, role }: TokenRecord): Session {
+    const session = { id, changeKey, tokenId, viewer: { name, role } };
+    this.#sessions.set(id, session);
+    const ofToken = [...this.#sessions.values()].filter((other) => other.tokenId === tokenId);
+    for (const old of ofToken.slice(0, -MAX_SESSIONS_PER_TOKEN)) this.logOut(old.id);
+    return session;
   }
 
   #verify(token: string, address: string): TokenRecord {
@@ -86,15 +115,11 @@ export class Sessions {
     if (isKnown) throw expired();
     throw new SystoleError(
       "token-invalid",
-      "This token is not valid. It may be incomplete, revoked, or from another console.",
+      "This token is not valid. It may be incomplete, revoked, or unknown to this node.",
     );
   }
 }
 
 function expired(): SystoleError {
   return new SystoleError("token-expired", "Your token has expired.");
-}
-
-function randomSecret(): string {
-  return randomBytes(32).toString("base64url");
 }

@@ -1,12 +1,12 @@
-// Stores the records of tokens, one file each. No file is ever rewritten, so concurrent commands need no lock, and none can bring a revoked token back.
+// Stores the tokens of one machine, one file each. No file is ever rewritten, so concurrent commands need no lock, and none can bring a revoked token back.
 
 import { accessSync, constants, lchownSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Check } from "typebox/value";
+import { TokenRecord } from "../../model/records/web-tokens.ts";
 import { syncDirectory, writeFileAtomic } from "../../os/atomic-file.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
-import { TokenRecord } from "./token.ts";
 
 const SUFFIX = ".token";
 const WRITABLE_BY_OTHERS = 0o022;

@@ -3,6 +3,7 @@
 import * as Type from "typebox";
 import { listAgents } from "../../client/forms/agents.ts";
 import * as constraints from "../../client/forms/constraint.ts";
+import * as properties from "../../client/forms/properties.ts";
 import * as resources from "../../client/forms/resource.ts";
 import { defineQuery } from "./query.ts";
 
@@ -20,6 +21,10 @@ export const createForm = defineQuery(Type.Object({ kind, agent: name }, closed)
 
 export const editForm = defineQuery(Type.Object({ id: name }, closed), ({ connection }, { id }) =>
   resources.editForm(connection, id),
+);
+
+export const propertiesForm = defineQuery(Type.Object({}, closed), ({ connection }) =>
+  properties.propertiesForm(connection),
 );
 
 export const constraintForm = defineQuery(Type.Object({ id: name }, closed), ({ connection }, { id }) =>

@@ -3,7 +3,7 @@
 import type { Cluster } from "../../client/mod.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeDiff, changes } from "./changes.ts";
-import { agents, constraintForm, createForm, editForm } from "./forms.ts";
+import { agents, constraintForm, createForm, editForm, propertiesForm } from "./forms.ts";
 import { fencingReadiness, links, topology } from "./nodes.ts";
 import { recentEvents, stopCauses } from "./overview.ts";
 import { plugins, pluginVerification } from "./plugins.ts";
@@ -26,6 +26,7 @@ export const QUERIES = {
   links,
   plugins,
   pluginVerification,
+  propertiesForm,
   recentEvents,
   resource,
   stopCauses,

@@ -141,6 +141,8 @@ test("failed logins are throttled, and a valid token still logs in", LIMIT, asyn
   const attempt = () => send(`${url}/api/login`, { body: { token: "guess" } });
   for (let count = 0; count < MAX_FAILURES; count += 1) await attempt();
   assert.deepEqual((await attempt()).outcome, [429, "too-many-logins"]);
+  const disguised = { body: { token: "guess" }, headers: { "x-forwarded-for": "127.0.0.9" } };
+  assert.deepEqual((await send(`${url}/api/login`, disguised)).outcome, [429, "too-many-logins"]);
   await logIn(url, web.token);
 });
 
@@ -155,7 +157,7 @@ test("idle connections of strangers are evicted, and neither block a login nor e
 });
 
 test("a token is stored as a hash, names its holder, and ends its feed when it is revoked", LIMIT, async () => {
-  const command = (...words: string[]) => systole("web", "token", ...words, "--dir", tokens.path);
+  const command = (...words: string[]) => systole("web", "token", ...words, ...FLAGS);
   const { id, token, ...created } = command("create", "Zoë O'Neil", "--expires", "2d");
   assert.equal(created.expiresEpochMs - created.createdEpochMs, 2 * 86_400_000);
   const file = join(tokens.path, `${id}.token`);
@@ -189,6 +191,9 @@ test("it refuses to start where it could not be safe", LIMIT, () => {
   assert.equal(code("--listen", "0.0.0.0:0"), "tls-required");
   assert.equal(code("--listen", new URL(url).host), "port-used");
   assert.equal(code("--cert", join(directory, "none"), "--key", join(directory, "none")), "config-unreadable");
+  assert.equal(code("--public-url", "http://console.example/"), "tls-required");
+  assert.equal(code("--public-url", "https://console.example/?a"), "usage");
+  assert.equal(code("--trusted-proxy", "proxy.example"), "usage");
   const shared = fs.mkdtempSync(join(directory, "shared-"));
   fs.chmodSync(shared, 0o777);
   assert.equal(code("--dir", shared), "directory-permission");

@@ -41,14 +41,19 @@ export interface Sent {
   readonly method?: string;
   /** The certificate to trust. */
   readonly ca?: string;
+  readonly localAddress?: string;
 }
 
 /** Resolves with the head of the response. */
-export async function open(url: string, { headers, body, method, ca }: Sent = {}): Promise<IncomingMessage> {
+export async function open(
+  url: string,
+  { headers, body, method, ca, localAddress }: Sent = {},
+): Promise<IncomingMessage> {
   const request = (url.startsWith("https:") ? httpsRequest : httpRequest)(url, {
     method: method ?? (body === undefined ? "GET" : "POST"),
     headers: { ...(body !== undefined && { "content-type": "application/json" }), ...headers },
     agent: false,
+    localAddress,
     ...(ca && { ca, servername: "localhost" }),
   });
   request.end(typeof body === "string" ? body : JSON.stringify(body));

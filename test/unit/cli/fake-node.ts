@@ -19,6 +19,7 @@ import { durableDocument, versionOf } from "../../../runtime/kernel/cib/version.
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
+import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
 import { type Problem, problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
@@ -322,6 +323,8 @@ export class FakeNode {
           .slice(-question.limit);
         return { events, silent: ["n3"] };
       },
+      activity: () => ({}),
+      "web-tokens": () => ({ ...webTokens(this.cib), hasQuorum: true }),
       why: () => ({ placements: [] }),
       links: () => ({ transport: "udp", nodes: [] }),
       checkup: () => ({ nodes: HEALTH_CHECKS }),

@@ -89,3 +89,12 @@ test("the backup's roster stays only if it is settled and the configuration file
   };
   assert.deepEqual([isKept([], "192.0.2.3"), isKept([], "192.0.2.9"), isKept([3], "192.0.2.3")], [true, false, false]);
 });
+
+test("no token of the console comes back from a backup, and no revocation is lost", () => {
+  const [token, early, late] = ["systole-web-token-1", "systole-web-revoked-1", "systole-web-revoked-2"];
+  const backup = store(2, "old", { [token]: "a", [early]: "b" }, {});
+  const present = { [early]: "b", [late]: "c" };
+  assert.deepEqual(records(restoredSnapshot(backup, undefined)), { [early]: "b" });
+  for (const other of [store(5, "new", present, {}), store(5, undefined, present, {}), store(1, "new", present, {})])
+    assert.deepEqual(records(restoredSnapshot(backup, other)), present);
+});

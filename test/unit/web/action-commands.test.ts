@@ -48,6 +48,17 @@ const ACTIONS: readonly ChangeAction[] = [
   { action: "add-constraint", constraint: { ...constraint, verb: "before", target: "desk", isSymmetrical: false } },
   { action: "remove-constraint", id: "mine" },
   { action: "undo", number: 20 },
+  {
+    action: "update",
+    kind,
+    resource: "web",
+    parameters: {},
+    meta: {},
+    monitor: "7s",
+    timeouts: { stop: "90s", monitor: "25s" },
+  },
+  { action: "properties", values: { "batch-limit": "7" } },
+  { action: "properties", values: { "batch-limit": "" } },
   { action: "delete", kind, resource: "app" },
   { action: "delete", kind: "fence-device", resource: "power", force: true },
 ];

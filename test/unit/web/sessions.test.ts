@@ -14,15 +14,16 @@ function setUp() {
   const alice = issueToken({ name: "alice", role: "administrator" }, 0, LIFETIME_MS);
   const bob = issueToken({ name: "bob", role: "reader" }, 0, LIFETIME_MS);
   const log: string[] = [];
-  const sessions = new Sessions({
-    findToken: (id) => [alice.record, bob.record].find((record) => record.id === id),
-    epochMs: () => clock.ms,
-    nowMs: () => clock.ms,
-    log: (text) => log.push(text),
-  });
+  const newServer = () =>
+    new Sessions({
+      findToken: (id) => [alice.record, bob.record].find((record) => record.id === id),
+      epochMs: () => clock.ms,
+      nowMs: () => clock.ms,
+      log: (text) => log.push(text),
+    });
   /** Alice's id with Bob's secret. */
   const forged = bob.token.replace(bob.record.id, alice.record.id);
-  return { clock, alice, bob, forged, sessions, log };
+  return { clock, alice, bob, forged, sessions: newServer(), newServer, log };
 }
 
 test("a session ends when its token expires, and the token logs in no more", () => {
@@ -45,6 +46,22 @@ test("guesses at one token block only that token, from that address, for a while
   sessions.logIn(alice.token, "192.0.2.1");
   clock.ms = WINDOW_MS;
   sessions.logIn(alice.token, HERE);
+});
+
+test("another server resumes a session from both of its secrets, and not after its logout", () => {
+  const { alice, bob, sessions, newServer } = setUp();
+  const { id, changeKey } = sessions.logIn(alice.token, HERE);
+  const other = newServer();
+  const foreignKeys = [alice, bob].map(({ token }) => sessions.logIn(token, HERE).changeKey);
+  for (const key of [...foreignKeys, alice.record.id, "."]) other.resume(id, key, HERE);
+  assert.throws(() => other.authenticate(id), { code: "session-ended" });
+
+  other.resume(id, changeKey, HERE);
+  assert.deepEqual(other.authenticate(id).viewer, { name: "alice", role: "administrator" });
+
+  other.logOut(id);
+  other.resume(id, changeKey, HERE);
+  assert.throws(() => other.authenticate(id), { code: "session-ended" });
 });
 
 test("text that is no token is never looked up, and never logged", () => {

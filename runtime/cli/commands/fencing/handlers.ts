@@ -1,7 +1,14 @@
 // Prompts and output of `systole fence`, `fence confirm` and `fencing`.
 
 import { deviceNotes, NO_DEVICE, NO_READER, OTHER_MACHINE } from "../../../client/diagnostics/fencing-readiness.ts";
-import { confirmFenced, type DeviceStatus, type FencingStatus, fence, fencingStatus } from "../../../client/fencing.ts";
+import {
+  confirmationWarning,
+  confirmFenced,
+  type DeviceStatus,
+  type FencingStatus,
+  fence,
+  fencingStatus,
+} from "../../../client/fencing.ts";
 import { refused } from "../../../os/errors.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
@@ -34,7 +41,7 @@ export async function runFence(io: CliIo, options: FenceFlags, name: string): Pr
 
 export async function runConfirm(io: CliIo, options: FenceFlags, name: string): Promise<void> {
   const confirmNode = async (node: string): Promise<boolean> => {
-    const warning = `If ${node} still has power, its resources will run twice and data is lost.`;
+    const warning = confirmationWarning(node);
     if (!options.yes) await askForName(io, "the node's name", node, warning, "nothing was confirmed");
     return true;
   };

@@ -10,8 +10,9 @@ import type { CliIo } from "../../io.ts";
 import { socketPath } from "../../options.ts";
 import { printResult, type SessionOptions } from "../../session.ts";
 import { type ListenFlags, parseListenAddress, readTlsFiles } from "../listen-flags.ts";
+import { type ProxyFlags, readProxyFlags } from "./proxy-flags.ts";
 
-export interface ServeFlags extends ListenFlags, SessionOptions {
+export interface ServeFlags extends ListenFlags, ProxyFlags, SessionOptions {
   readonly dir: string;
   readonly link: boolean;
 }
@@ -28,10 +29,12 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
   // A user who may not read the stored tokens can still run a console of their own.
   const usesStored = !printsLink || tokens.isAccessible();
   if (usesStored) tokens.list();
-  else log(`systole: This user may not read ${tokens.path}, so only the login link is valid.`);
+  else log(`systole: This user may not read ${tokens.path}, so the tokens there are not valid.`);
   const web = await startWeb({
     ...parseListenAddress(flags.listen),
+    ...readProxyFlags(flags),
     sockets: [socketPath(io, flags)],
+    tokenSocket: socketPath(io, flags),
     tls: readTlsFiles(flags, "the console"),
     findToken: (id) => (usesStored ? findOrLog(tokens, id, log) : undefined),
     logAccess: log,

@@ -1,19 +1,22 @@
 // Handlers of `systole web token`.
 
+import { addWebToken, readWebTokens, revokeWebTokens } from "../../../client/cluster/web-tokens.ts";
+import type { Session } from "../../../client/session.ts";
+import { isNamedBy, isRevoked, MAX_TOKEN_LIFETIME_DAYS } from "../../../model/records/web-tokens.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { epochMs } from "../../../os/clock.ts";
 import { SystoleError } from "../../../os/errors.ts";
+import { DEFAULT_TOKEN_DIRECTORY } from "../../../os/paths.ts";
 import { isExpired, issueToken, type TokenRecord } from "../../../web/auth/token.ts";
 import { TokenDirectory } from "../../../web/auth/token-directory.ts";
 import type { Role } from "../../../web/contract.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
-import { printResult } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
-export interface TokenFlags {
+export interface TokenFlags extends SessionOptions {
   readonly dir: string;
-  readonly json?: true;
 }
 
 export interface CreateFlags extends TokenFlags {
@@ -22,51 +25,139 @@ export interface CreateFlags extends TokenFlags {
 }
 
 const DAY_MS = 86_400_000;
-const MAX_LIFETIME_DAYS = 365;
 /** No parentheses or control characters, with which a name could pose as another in the history. */
 const HOLDER = /^[\p{L}\p{N}][\p{L}\p{M}\p{N} .'_@+-]{0,63}$/u;
 
-export function createToken(io: CliIo, flags: CreateFlags, name: string): void {
+/** The cluster cannot be asked, or has certainly changed nothing. */
+const NO_CLUSTER = ["not-running", "socket-permission", "not-allowed", "node-too-old", "no-quorum", "unavailable"];
+
+/** `cluster`: valid on every node. `node`: stored in the directory of this machine. */
+type Scope = "cluster" | "node";
+
+export async function createToken(io: CliIo, flags: CreateFlags, name: string): Promise<void> {
   if (!HOLDER.test(name)) {
     const text = "The holder's name is not valid. Use up to 64 letters, digits, spaces and the characters . ' _ @ + -";
     throw new SystoleError("usage", text);
   }
   const { token, record } = issueToken({ name, role: flags.role }, epochMs(), parseLifetimeMs(flags.expires));
-  new TokenDirectory(flags.dir).add(record);
-  const summary = `Created token ${record.id} for ${name} (${record.role}). It expires at ${expiryOf(record)}.`;
-  printResult(io, flags, { ...described(record), token }, `\n  ${token}\n`, [
-    summary,
+
+  const isShared = flags.dir === DEFAULT_TOKEN_DIRECTORY;
+  const problem = isShared
+    ? (await inCluster(io, flags, (session) => addWebToken(session, record))).problem
+    : undefined;
+  const scope = isShared && problem === undefined ? "cluster" : "node";
+  if (scope === "node") new TokenDirectory(flags.dir).add(record);
+
+  const warnings = warn(
+    io,
+    problem && `The cluster did not take the token, so it is stored in ${flags.dir}. ${problem.message}`,
+  );
+  const where = scope === "cluster" ? "on every node" : "on this machine only";
+  printResult(io, flags, { ...described(record, scope), token, ...warnings }, `\n  ${token}\n`, [
+    `Created token ${record.id} for ${name} (${record.role}), valid ${where}. It expires at ${expiryOf(record)}.`,
     "Paste it into the console's login screen. It is not stored, and cannot be shown again:",
   ]);
 }
 
-export function listTokens(io: CliIo, flags: TokenFlags): void {
-  const tokens = new TokenDirectory(flags.dir).list().map(described);
+export async function listTokens(io: CliIo, flags: TokenFlags): Promise<void> {
+  const { result: shared, problem } = await inCluster(io, flags, readWebTokens);
+  const local = localTokens(io, flags, shared !== undefined).filter(
+    (one) => !isRevoked(one, shared?.revocations ?? []),
+  );
+  const tokens = describedAll(shared?.tokens ?? [], local);
+
+  const warnings = warn(
+    io,
+    problem && `The cluster's tokens are not listed. ${problem.message}`,
+    shared?.hasQuorum === false ? "This node has no quorum, so the list may be out of date." : undefined,
+  );
   const rows = tokens.map((token) => [
     span(token.id),
     span(token.name),
     span(token.role),
     span(`${token.expired ? "expired" : "expires"} ${expiryOf(token)}`, token.expired ? "dim" : "plain"),
+    span(token.scope === "cluster" ? "all nodes" : "this machine"),
   ]);
   const text = rows.length === 0 ? "There are no tokens." : columns(rows, "  ", renderOptions(io)).join("\n");
-  printResult(io, flags, { tokens }, text);
+  printResult(io, flags, { tokens, ...warnings }, text);
 }
 
-export function revokeTokens(io: CliIo, flags: TokenFlags, which: string): void {
-  const directory = new TokenDirectory(flags.dir);
-  const records = directory.list().filter(({ id, name }) => which === id || which === name);
-  if (records.length === 0) {
-    const text = `No token in ${flags.dir} has this id or holder, so nothing was revoked. "systole web token list" shows them.`;
-    throw new SystoleError("not-found", text);
+export async function revokeTokens(io: CliIo, flags: TokenFlags, which: string): Promise<void> {
+  // Anything else might be a whole token, which must not get into the history.
+  if (!HOLDER.test(which)) throw notFound("This is neither an id nor a holder, so nothing was revoked.");
+  const { result: known } = await inCluster(io, flags, readWebTokens);
+  const local = localTokens(io, flags, known !== undefined).filter((token) => isNamedBy(token, which));
+  for (const record of local) new TokenDirectory(flags.dir).remove(record);
+
+  const { result, problem } = await inCluster(io, flags, (session) => revokeWebTokens(session, which));
+  if (problem !== undefined && (local.length === 0 || known?.tokens.some((token) => isNamedBy(token, which))))
+    throw notRevoked(problem, local.length, known !== undefined);
+  const revoked = describedAll(result?.revoked ?? [], local);
+  const older = result?.olderNodes.join(", ") || undefined;
+  const warnings = warn(
+    io,
+    problem && `Only this machine knows of the revocation. Repeat it when the cluster can take it. ${problem.message}`,
+    older && `Consoles of an older release ignore this revocation. Repeat it on ${older}.`,
+  );
+  if (revoked.length === 0)
+    throw notFound(
+      "No token of the cluster or of this machine has this id or holder. If another node stores one for itself, that is revoked now.",
+    );
+
+  const lines = revoked.map(({ id, name }) => `Revoked token ${id} of ${name}.`);
+  printResult(io, flags, { revoked, ...warnings }, lines.join("\n"));
+}
+
+function notFound(text: string): SystoleError {
+  return new SystoleError("not-found", `${text} "systole web token list" shows the tokens.`);
+}
+
+function notRevoked(problem: SystoleError, localCount: number, isNodeRunning: boolean): SystoleError {
+  if (!isNodeRunning)
+    return notFound(
+      `No token of this machine has this id or holder, and the cluster was not asked, so nothing was revoked. ${problem.message}`,
+    );
+  const what = localCount === 0 ? "Nothing was revoked" : "Only the tokens of this machine were revoked";
+  return new SystoleError(problem.code, `${what}. Run the command on a node with quorum. ${problem.message}`);
+}
+
+async function inCluster<Result>(
+  io: CliIo,
+  flags: TokenFlags,
+  work: (session: Session) => Promise<Result>,
+): Promise<{ readonly result?: Result; readonly problem?: SystoleError }> {
+  try {
+    return { result: await withClient(io, flags, work) };
+  } catch (error) {
+    if (error instanceof SystoleError && NO_CLUSTER.includes(error.originalCode)) return { problem: error };
+    throw error;
   }
-  for (const record of records) directory.remove(record);
-  const lines = records.map(({ id, name }) => `Revoked token ${id} of ${name}.`);
-  printResult(io, flags, { revoked: records.map(described) }, lines.join("\n"));
 }
 
-function described(record: TokenRecord) {
+/** An administrator of the cluster need not be one of this machine. */
+function localTokens(io: CliIo, { dir }: TokenFlags, hasCluster: boolean): TokenRecord[] {
+  const directory = new TokenDirectory(dir);
+  if (!hasCluster || directory.isAccessible()) return directory.list();
+  warn(io, `This user may not read ${dir}, so the tokens there are not shown.`);
+  return [];
+}
+
+/** Prints to standard error, and returns the member for --json. */
+function warn(io: CliIo, ...texts: readonly (string | undefined)[]): { readonly warnings?: readonly string[] } {
+  const warnings = texts.filter((text) => text !== undefined);
+  for (const text of warnings) io.err(`Warning: ${text}\n`);
+  return warnings.length === 0 ? {} : { warnings };
+}
+
+/** Oldest first. */
+function describedAll(shared: readonly TokenRecord[], local: readonly TokenRecord[]) {
+  const all = [...shared.map((one) => described(one, "cluster")), ...local.map((one) => described(one, "node"))];
+  return all.sort((one, other) => one.createdEpochMs - other.createdEpochMs);
+}
+
+function described(record: TokenRecord, scope: Scope) {
   const { id, name, role, createdEpochMs, expiresEpochMs } = record;
-  return { id, name, role, createdEpochMs, expiresEpochMs, expired: isExpired(record, epochMs()) };
+  return { id, name, role, createdEpochMs, expiresEpochMs, expired: isExpired(record, epochMs()), scope };
 }
 
 function expiryOf({ expiresEpochMs }: Pick<TokenRecord, "expiresEpochMs">): string {
@@ -77,7 +168,7 @@ function expiryOf({ expiresEpochMs }: Pick<TokenRecord, "expiresEpochMs">): stri
 function parseLifetimeMs(text: string): number {
   const [, amount, unit] = /^(\d+) ?([a-z]+)$/.exec(text) ?? [];
   const lifetimeMs = unit && (/^d(ays?)?$/.test(unit) ? Number(amount) * DAY_MS : parseMilliseconds(text));
-  if (lifetimeMs && lifetimeMs <= MAX_LIFETIME_DAYS * DAY_MS) return lifetimeMs;
-  const message = `--expires is "${text}". Give a duration such as 30min, 8h or 90d, of at most ${MAX_LIFETIME_DAYS}d.`;
+  if (lifetimeMs && lifetimeMs <= MAX_TOKEN_LIFETIME_DAYS * DAY_MS) return lifetimeMs;
+  const message = `--expires is "${text}". Give a duration such as 30min, 8h or 90d, of at most ${MAX_TOKEN_LIFETIME_DAYS}d.`;
   throw new SystoleError("invalid-duration", message);
 }

@@ -1,6 +1,7 @@
 // What the cluster is doing now, and its latest events.
 
 import type { ClusterStatus, StatusEvent, TransitionStatus } from "../../../model/status/schema.ts";
+import { isClusterBusy } from "../../data/live.ts";
 import { useQuery } from "../../data/queries.ts";
 import { href } from "../../data/route.ts";
 import { liveEvents } from "../../data/state.ts";
@@ -12,13 +13,16 @@ import { Failure } from "../../ui/status.tsx";
 
 const MAX_EVENTS = 9;
 const MAX_PENDING = 4;
+/** Every member searches its history for each load. */
+const BUSY_RELOAD_MS = 2_000;
+const SAME_EVENT_MS = 2_000;
 const TONES = { info: "neutral", warning: "warn", error: "bad" } as const;
 
 export function Activity({ status }: { status: ClusterStatus }) {
   return (
     <Card title="Activity" aside={<a href={href("timeline")}>Timeline</a>} flush>
       <InProgress status={status} />
-      <Events observer={status.localNode} />
+      <Events status={status} />
     </Card>
   );
 }
@@ -61,11 +65,11 @@ function Transition({ transition: { number, actions, confirmed, reason } }: { tr
   );
 }
 
-function Events({ observer }: { observer: string | undefined }) {
-  const { data = [], failure, loading } = useQuery("recentEvents", {}, observer);
-  // Earlier pushes may be those of another node, which has its own record of the same events.
-  const sinceMs = data.at(-1)?.epochMs ?? 0;
-  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter(({ epochMs }) => epochMs >= sinceMs)]);
+function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
+  // The events of other nodes are not pushed, but come with a change of the status.
+  const version = isClusterBusy.value ? Math.floor(epochMs / BUSY_RELOAD_MS) : epochMs;
+  const { data = [], failure, loading } = useQuery("recentEvents", {}, `${localNode} ${version}`);
+  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter((event) => isNew(event, data))]);
   if (events.length === 0 && failure !== undefined) return <Failure failure={failure} />;
   if (events.length === 0) return <p class="loading">{loading ? "Loading…" : "No events yet."}</p>;
   return (
@@ -84,6 +88,12 @@ function Events({ observer }: { observer: string | undefined }) {
       ))}
     </ol>
   );
+}
+
+/** Each node has its own record of some events, with its own time. */
+function isNew({ epochMs, text }: StatusEvent, known: readonly StatusEvent[]): boolean {
+  const isSame = (one: StatusEvent) => one.text === text && Math.abs(one.epochMs - epochMs) <= SAME_EVENT_MS;
+  return epochMs >= (known.at(-1)?.epochMs ?? 0) && !known.some(isSame);
 }
 
 /** Newest first, by key. The query and the feed overlap. */

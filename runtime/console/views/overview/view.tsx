@@ -1,6 +1,7 @@
 // The view "Overview": health, nodes with their resources, problems, replication and current activity.
 
 import { ClusterActions, CreateResourceButton } from "../../actions/buttons.tsx";
+import { isNarrow } from "../../data/screen.ts";
 import { Page } from "../../ui/layout.tsx";
 import type { ViewProps } from "../view.ts";
 import { Activity } from "./activity.tsx";
@@ -19,7 +20,7 @@ export function OverviewView({ snapshot }: ViewProps) {
   const shown = snapshot.problems.filter(({ code }) => !isNew || code !== "no-fence-device");
   const problems = <Problems problems={shown} omitted={health.problems - snapshot.problems.length} />;
   // A few cards stay in place while problems come and go. Many would push the problems off the screen.
-  const hasProblemsFirst = isDense(status);
+  const hasProblemsFirst = isDense(status) || isNarrow.value;
   // Balances the two columns.
   const isCrowded = (hasProblemsFirst ? 0 : shown.length) + status.leftBehind.length > 1;
   const replication = <ReplicationCard snapshot={snapshot} />;
@@ -33,9 +34,10 @@ export function OverviewView({ snapshot }: ViewProps) {
         </>
       }
     >
+      {isNarrow.value && problems}
       <HealthSummary snapshot={snapshot} />
       {isNew && <GettingStarted status={status} />}
-      {hasProblemsFirst && problems}
+      {hasProblemsFirst && !isNarrow.value && problems}
       <NodeCards snapshot={snapshot} />
       <div class="overview-columns">
         <div class="overview-column">

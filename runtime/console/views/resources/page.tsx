@@ -13,6 +13,7 @@ import { Callout, Empty } from "../../ui/status.tsx";
 import { Failures } from "./failures.tsx";
 import { Dependencies } from "./graph.tsx";
 import { Instances } from "./instances.tsx";
+import { Logs } from "./logs.tsx";
 import { Operations } from "./operations.tsx";
 import { Reasons } from "./reasons.tsx";
 import { resourceKey, settledNodesKey } from "./reload-key.ts";
@@ -67,6 +68,7 @@ function Known({ row, rows, snapshot }: { row: TreeRow; rows: ReadonlyMap<string
           <Dependencies id={resource.id} graph={configured.graph} rows={rows} states={states} />
           <Constraints id={resource.id} configured={configured} />
           <Operations id={resource.id} operations={configured.operations} />
+          {!resource.agent?.startsWith("stonith:") && <Logs id={resource.id} />}
           <SettingsCards id={resource.id} settings={configured.settings} />
         </>
       )}

@@ -5,6 +5,7 @@ import type { HistoryEvent } from "../../../model/incidents/types.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import type { QueryParams, QueryResult } from "../../../web/queries/table.ts";
 import { useQuery } from "../../data/queries.ts";
+import { timeZone } from "../../data/time-zone.ts";
 import { SearchBox, usePaged } from "../../ui/controls.tsx";
 import { setFilters } from "../../ui/filters.tsx";
 import { clock, counted, Time } from "../../ui/format.tsx";
@@ -111,7 +112,7 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
 function EventPage({ page, onOlder }: { page: QueryResult<"events">; onOlder: (untilEpochMs: number) => void }) {
   const { events, gap, olderEpochMs } = page;
   const [shown, more] = usePaged(events, 100);
-  const dayFormat = new Intl.DateTimeFormat("en", { dateStyle: "full" });
+  const dayFormat = new Intl.DateTimeFormat("en", { dateStyle: "full", timeZone: timeZone.value });
   const days = new Map<string, HistoryEvent[]>();
   for (const event of shown) {
     const day = dayFormat.format(event.epochMs);

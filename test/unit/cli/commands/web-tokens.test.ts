@@ -14,7 +14,10 @@ function setUp(t: TestContext) {
   const directory = join(parent, "tokens");
   const text = async (...words: string[]) => {
     let out = "";
-    await runCli(["web", "token", ...words, "--dir", directory], { ...SILENT, out: (more) => (out += more) });
+    await runCli(["web", "token", ...words, "--dir", directory, "--socket", join(parent, "no-node.sock")], {
+      ...SILENT,
+      out: (more) => (out += more),
+    });
     return out;
   };
   const json = async (...words: string[]) => JSON.parse(await text(...words, "--json"));

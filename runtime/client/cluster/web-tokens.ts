@@ -1,0 +1,40 @@
+// Reads, adds and revokes the console's tokens in the cluster.
+
+import { randomBytes } from "node:crypto";
+import { plan } from "../../model/edits/plan.ts";
+import { addTokenEdits, isNamedBy, revokeEdits, type TokenRecord, webTokens } from "../../model/records/web-tokens.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { Change } from "../change/change.ts";
+import type { Connection } from "../connection.ts";
+import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
+import type { Session } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+
+/** Older nodes would show the records to read-only users, and let an older configuration replace them. */
+const FEATURE_LEVEL = 6;
+
+export type WebTokens = ApiResult<"web-tokens">;
+
+export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<WebTokens> {
+  return connection.call("web-tokens", {}, { timeoutMs });
+}
+
+/** The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum` */
+export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
+  refuseOlderNodes(await membersBelow(session, FEATURE_LEVEL), "share tokens", "Upgrade all nodes.");
+  const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
+  await new Change(session, { edit: (cib) => plan(addTokenEdits(cib, token), summary) }).apply();
+}
+
+/** `subject` is an id or a holder. `olderNodes`: the members whose consoles ignore the revocation. */
+export async function revokeWebTokens(
+  session: Session,
+  subject: string,
+): Promise<{ readonly revoked: readonly TokenRecord[]; readonly olderNodes: readonly string[] }> {
+  const olderNodes = await membersBelow(session, FEATURE_LEVEL);
+  const [revocation, key] = [{ subject, epochMs: Date.now() }, randomBytes(6).toString("hex")];
+  const summary = `Tokens for the web console are revoked: ${subject}.`;
+  const change = new Change(session, { edit: (cib) => plan(revokeEdits(cib, revocation, key), summary) });
+  const { before } = await change.apply();
+  return { revoked: webTokens(before).tokens.filter((token) => isNamedBy(token, subject)), olderNodes };
+}
