@@ -10,6 +10,8 @@ import type { Plugin } from "../plugins/catalogue.ts";
 
 export interface Field {
   readonly name: string;
+  /** Default: the name. */
+  readonly label?: string;
   readonly description: string;
   /** As in `systole plugin show`: string, integer, duration, secret and others. */
   readonly type: string;

@@ -28,7 +28,14 @@ export function timeoutFields(primitive: Element): Field[] {
     const timeout = operation?.attributes["timeout"];
     const isAdvised = operation !== undefined && adviceOf(operation) !== undefined;
     const details = given(isAdvised ? { default: timeout } : { value: timeout });
-    return { name, description: DESCRIPTIONS[name] ?? "", type: "duration", required: false, ...details };
+    return {
+      name,
+      label: `${name} timeout`,
+      description: DESCRIPTIONS[name] ?? "",
+      type: "duration",
+      required: false,
+      ...details,
+    };
   });
 }
 

@@ -172,7 +172,7 @@ function SchemaField(props: { field: Field; edited: string | undefined; onEdit(v
   const hint = [description.replace(/(?<=[^.])$/, "."), FORMATS[type]].filter(Boolean).join(" ");
   // An input drops line breaks, so an edit would damage the value.
   const isMultiline = /[\r\n]/.test(field.value ?? "");
-  const input = { label: name, hint, value, required, disabled: isMultiline };
+  const input = { label: field.label ?? name, hint, value, required, disabled: isMultiline };
   const onInput = (text: string) => onEdit(text === (field.value ?? "") ? undefined : text);
   if (isHidden) {
     const removal = (

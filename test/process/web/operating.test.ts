@@ -80,7 +80,7 @@ test("the console of a node that is not the coordinator", { skip: chromiumMissin
 
   await t.test("edits timeouts and properties", async () => {
     await page.getByRole("button", { name: "Edit", exact: true }).first().click();
-    const stop = dialog.getByLabel("stop", { exact: true });
+    const stop = dialog.getByLabel("stop timeout");
     assert.equal(await stop.inputValue(), "200s");
     await stop.fill("77s");
     await dialog.getByRole("button", { name: "Preview" }).click();

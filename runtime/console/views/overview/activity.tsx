@@ -69,7 +69,7 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
   // The events of other nodes are not pushed, but come with a change of the status.
   const version = isClusterBusy.value ? Math.floor(epochMs / BUSY_RELOAD_MS) : epochMs;
   const { data = [], failure, loading } = useQuery("recentEvents", {}, `${localNode} ${version}`);
-  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter((event) => isNew(event, data))]);
+  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS)]);
   if (events.length === 0 && failure !== undefined) return <Failure failure={failure} />;
   if (events.length === 0) return <p class="loading">{loading ? "Loading…" : "No events yet."}</p>;
   return (
@@ -90,17 +90,16 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
   );
 }
 
-/** Each node has its own record of some events, with its own time. */
-function isNew({ epochMs, text }: StatusEvent, known: readonly StatusEvent[]): boolean {
-  const isSame = (one: StatusEvent) => one.text === text && Math.abs(one.epochMs - epochMs) <= SAME_EVENT_MS;
-  return epochMs >= (known.at(-1)?.epochMs ?? 0) && !known.some(isSame);
-}
-
-/** Newest first, by key. The query and the feed overlap. */
+/** Newest first, by key. The query and the feed overlap, and each node has its own record of some events, with its own time. */
 function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {
-  const unique = new Map(events.map((event) => [`${event.epochMs} ${event.text}`, event]));
-  return [...unique]
-    .sort(([, a], [, b]) => a.epochMs - b.epochMs)
+  const kept: StatusEvent[] = [];
+  for (const event of events.toSorted((a, b) => a.epochMs - b.epochMs)) {
+    const text = event.text.replace(" (this node)", "");
+    const isRepeated = kept.some((one) => one.text === text && event.epochMs - one.epochMs <= SAME_EVENT_MS);
+    if (!isRepeated) kept.push({ ...event, text });
+  }
+  return kept
     .slice(-MAX_EVENTS)
-    .reverse();
+    .reverse()
+    .map((event) => [`${event.epochMs} ${event.text}`, event]);
 }
