@@ -42,6 +42,7 @@ import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
+import { type PreflightDeps, Preflights } from "./node/preflights.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
@@ -296,6 +297,16 @@ function followCarriers({ self }: NodeConfig, host: NodeHost): () => void {
   };
 }
 
+function runPreflights(
+  deps: Omit<PreflightDeps, "timers" | "moment"> & { readonly host: NodeHost },
+  closers: Closers,
+): Preflights {
+  const preflights = new Preflights({ ...deps, timers: realTimers, moment: momentNow });
+  const stopListening = deps.host.events.listen({ event: () => undefined, changed: () => preflights.changed() });
+  closers.push(stopListening, () => preflights.close());
+  return preflights;
+}
+
 interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
@@ -376,7 +387,6 @@ async function assemble(
   const { ended, onEnd } = exitPromise();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());
-  const settings = new NodeSettings({ config, keys, network });
   const host: NodeHost = new NodeHost({
     machine,
     network,
@@ -392,10 +402,11 @@ async function assemble(
     self: self.id,
     version: buildVersion(),
     redact: (text) => secrets.redact(text),
-    checkHealth: (cib) => checkMachine(config, cib),
+    checkHealth: async (cib) => (await Promise.all([checkMachine(config, cib), preflights.refresh()]))[0],
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
-    settings,
+    settings: new NodeSettings({ config, keys, network }),
   });
+  const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
   const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };

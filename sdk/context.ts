@@ -6,6 +6,7 @@
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
+import type { PreflightResult } from "./preflight-result.ts";
 import type { ProcessLimits } from "./process-limits.ts";
 import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
@@ -88,6 +89,8 @@ export interface DaemonState {
 export interface Daemon {
   /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
+  /** Whether `start` would find what it needs. Always present on a node; optional in fakes, so call it through `checkDaemon`. */
+  check?(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
   /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
   adopt(): Promise<DaemonState>;
   /** Signals only the started process, typically to reload its files. Rejects with AgentError `generic` if it is not running. */

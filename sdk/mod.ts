@@ -79,6 +79,8 @@ export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
+export { checkAll, checkDaemon, checkFile } from "./preflight.ts";
+export type { NotReady, PreflightCause, PreflightResult } from "./preflight-result.ts";
 export { LIMIT_NAMES, type ProcessLimits } from "./process-limits.ts";
 export {
   type AgentTimeouts,
@@ -94,7 +96,7 @@ export {
   type Switchover,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
-export { type SystemdAccess, SystemdUnit, unitProperty } from "./systemd-unit.ts";
+export { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "./systemd-unit.ts";
 export {
   defineTransport,
   type TransportConnection,

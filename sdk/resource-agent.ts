@@ -4,6 +4,7 @@ import type { Static, TObject } from "typebox";
 import type { CloneInstance, Context } from "./context.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
+import type { PreflightResult } from "./preflight-result.ts";
 import type { Watch } from "./watch.ts";
 
 /**
@@ -63,7 +64,7 @@ export interface Exclusive {
 
 /** Suggested timeouts by operation. */
 export type AgentTimeouts = Partial<
-  Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate", string>
+  Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate" | "preflight", string>
 >;
 
 /**
@@ -123,6 +124,11 @@ export interface ResourceAgentSpec<
    * after a monitor has found the service running: first, and again after each event or change. Changes no state.
    */
   watch?(ctx: Context<Static<Schema>, P>): Promise<readonly Watch[]>;
+  /**
+   * Tells whether `start` could succeed on this node. Called periodically where the service does not run, also while its dependencies do not. Changes
+   * nothing. An AgentError that would ban the resource in a start counts as not ready, and any other error as unknown. The result is only reported.
+   */
+  preflight?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /**

@@ -2,6 +2,7 @@
 // Sources: systemctl(1), systemd.unit(5), proc(5), and the behaviour of systemd 252.
 
 import type { RunResult } from "./context.ts";
+import type { PreflightResult } from "./preflight-result.ts";
 import { quotedOutput } from "./quoted-output.ts";
 import { planUnitDropIn, type Systemctl, unitStopArguments } from "./systemd-ordering.ts";
 
@@ -22,6 +23,16 @@ export interface SystemdAccess {
 /** A property, such as `ActiveState`, in the output of `systemctl show`. Empty if it is missing. */
 export function unitProperty({ stdout }: RunResult, name: string): string {
   return new RegExp(`^${name}=(.*)$`, "m").exec(stdout)?.[1] ?? "";
+}
+
+/** For `preflight`: whether systemd could load the unit. `shown` is the result of `SystemdUnit.show`. */
+export function checkUnit(unit: string, shown: RunResult): PreflightResult {
+  const load = unitProperty(shown, "LoadState");
+  if (load === "loaded") return "ready";
+  if (load === "") return { unknown: `systemctl cannot show ${unit}: ${shown.stderr.trim()}` };
+  if (load === "not-found") return { notReady: `There is no unit ${unit}. Install it.`, cause: "local" };
+  if (load === "masked") return { notReady: `${unit} is masked. Run: systemctl unmask ${unit}`, cause: "local" };
+  return { notReady: `systemd cannot load ${unit} (${load}). See: systemctl status ${unit}`, cause: "local" };
 }
 
 /** By `ExecMainCode`, which is the `si_code` of waitid(2). */

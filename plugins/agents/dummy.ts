@@ -1,6 +1,6 @@
 // Dummy resource agent for trials and tests. Its service is a real sleeping process, which survives a restart of Systole and dies by fencing.
 
-import { Duration, defineResourceAgent, Type } from "systole/sdk";
+import { checkDaemon, Duration, defineResourceAgent, Type } from "systole/sdk";
 
 export default defineResourceAgent({
   name: "dummy",
@@ -15,6 +15,7 @@ export default defineResourceAgent({
     if (identity !== undefined) return "running";
     return leftBehind.length === 0 ? "stopped" : { failed: `It ended, and left pids ${leftBehind.join(", ")} behind` };
   },
+  preflight: (ctx) => checkDaemon(ctx, "sleep", ["infinity"]),
   async start({ daemon, params, sleep }) {
     await sleep(params.delay);
     await daemon.start("sleep", ["infinity"]);

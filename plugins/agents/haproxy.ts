@@ -2,12 +2,22 @@
 //
 // The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one drain, so no connection is lost.
 
-import { defineResourceAgent, type Run, Type } from "systole/sdk";
-import { haproxyBinds } from "./shared/binds.ts";
+import {
+  checkAll,
+  checkDaemon,
+  checkFile,
+  defineResourceAgent,
+  type PreflightResult,
+  type ReadFiles,
+  type Run,
+  Type,
+} from "systole/sdk";
+import { type Bind, checkPorts, haproxyBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
   monitorServer,
   refusal,
+  refusedConfiguration,
   reloadServer,
   serverParameters,
   startServer,
@@ -18,6 +28,9 @@ import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
 /** Master-worker mode (-W), in the foreground whatever the configuration says (-db). */
 const AS_MASTER = ["-W", "-db"];
+
+const NONLOCAL_BIND = "/proc/sys/net/ipv4/ip_nonlocal_bind";
+const ROUTES = "/proc/self/net/fib_trie";
 
 async function checkConfiguration(
   run: Run,
@@ -30,6 +43,23 @@ async function checkConfiguration(
   throw refusal("HAProxy", alerts.length === 0 ? stderr : alerts.join(" "), action);
 }
 
+/** Undefined if the configuration is a directory, or too long. */
+async function readBinds(fs: ReadFiles, configuration: string): Promise<readonly Bind[] | undefined> {
+  const text = await fs.readText(configuration).catch(() => undefined);
+  return text === undefined ? undefined : haproxyBinds(text);
+}
+
+/** HAProxy's own check binds nothing. Only IPv4 is checked, and a listener may be transparent, so a missing address proves no failure. */
+async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<PreflightResult> {
+  const hosts = binds.flatMap(({ host = "" }) => (/^(?!0\.|127\.)[\d.]+$/.test(host) ? host : []));
+  if (hosts.length === 0 || (await fs.readText(NONLOCAL_BIND))?.trim() === "1") return "ready";
+
+  const routes = (await fs.readText(ROUTES).catch(() => undefined)) ?? "";
+  const local = [...routes.matchAll(/(\S+)\n\s+\/32 host LOCAL/g)].map(([, address]) => address);
+  const absent = hosts.find((host) => !local.includes(host));
+  return absent === undefined ? "ready" : { unknown: `It listens on ${absent}, which the node does not have now.` };
+}
+
 export default defineResourceAgent({
   name: "haproxy",
   summary: "The load balancer HAProxy",
@@ -38,12 +68,23 @@ export default defineResourceAgent({
   ),
   permissions: {
     run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
-    read: ["{configuration}", WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: ["{configuration}", NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -W -db -f {configuration}"],
     net: ["{url}"],
   },
   timeouts: { monitor: "20s", start: "40s", stop: "60s" },
   monitor: (ctx) => monitorServer(ctx),
+  async preflight(ctx) {
+    const { fs, params, run } = ctx;
+    const binds = (await readBinds(fs, params.configuration)) ?? [];
+    return await checkAll(
+      () => checkDaemon(ctx, params.program, [...AS_MASTER, "-f", params.configuration]),
+      () => checkFile(ctx, params.configuration),
+      () => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
+      () => checkPorts(run, binds),
+      () => checkAddresses(fs, binds),
+    );
+  },
   async start(ctx) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined) {
@@ -56,11 +97,9 @@ export default defineResourceAgent({
   async reload(ctx) {
     const { fs, params, run } = ctx;
     await checkConfiguration(run, params, "reload");
-    // It may be a directory, or too long.
-    const text = await fs.readText(params.configuration).catch(() => undefined);
     await reloadServer(ctx, {
       words: [...AS_MASTER, "-f", params.configuration],
-      binds: text === undefined ? undefined : haproxyBinds(text),
+      binds: await readBinds(fs, params.configuration),
       signals: { reload: "SIGUSR2", stop: "SIGUSR1" },
     });
   },

@@ -58,6 +58,10 @@ export default defineResourceAgent({
       await sleep(RETRY_MS);
     }
   },
+  async preflight({ fetch, params, remainingMs }) {
+    const problem = await urlProblem(fetch, params.url, expectedResponse(params, checkTimeMs(remainingMs())));
+    return problem === undefined ? "ready" : { notReady: `${params.url} does not answer as wanted: ${problem.reason}` };
+  },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
     // A server that comes up during the start may never answer an earlier request, so one request does not get all the time.
     const requestMs = checkTimeMs(remainingMs() / START_REQUESTS);

@@ -2,12 +2,13 @@
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import { AgentError, defineResourceAgent, type Run, Type } from "systole/sdk";
-import { nginxBinds } from "./shared/binds.ts";
+import { AgentError, checkAll, checkDaemon, checkFile, defineResourceAgent, type Run, Type } from "systole/sdk";
+import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
   monitorServer,
   refusal,
+  refusedConfiguration,
   reloadServer,
   serverParameters,
   startServer,
@@ -63,12 +64,21 @@ export default defineResourceAgent({
       WORKER_PERMISSIONS.run,
       CLIENTS_COMMAND,
     ],
-    read: [WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: ["{configuration}", WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
     net: ["{url}"],
   },
   timeouts: { monitor: "20s", start: "40s", stop: "60s" },
   monitor: (ctx) => monitorServer(ctx),
+  preflight(ctx) {
+    const { params, run } = ctx;
+    return checkAll(
+      () => checkDaemon(ctx, params.program, ["-c", params.configuration]),
+      () => checkFile(ctx, params.configuration),
+      () => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
+      async () => checkPorts(run, nginxBinds((await dumpConfiguration(run, params)) ?? "")),
+    );
+  },
   async start(ctx) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined)

@@ -40,6 +40,8 @@ const parameters = Type.Object({
   timeout: Duration("Timeout of each packet", { defaultMs: 1_000, minimumMs: 100 }),
 });
 
+const NO_HOSTS = "The parameter hosts names no host.";
+
 const permissions = {
   run: ["ping -n -q -c 1 -W * -- {hosts}"],
   daemon: ["sleep infinity"],
@@ -85,8 +87,16 @@ export default defineResourceAgent({
     await publishReachable(ctx);
     return "running";
   },
+  async preflight({ params, run }) {
+    const [host] = params.hosts;
+    if (host === undefined) return { notReady: NO_HOSTS, cause: "local" };
+
+    // Only whether ping works: an unreachable host does not prevent a start.
+    await isReachable(run, host, { ...params, attempts: 1 });
+    return "ready";
+  },
   async start(ctx) {
-    if (ctx.params.hosts.length === 0) throw new AgentError("not-configured", "The parameter hosts names no host.");
+    if (ctx.params.hosts.length === 0) throw new AgentError("not-configured", NO_HOSTS);
     await publishReachable(ctx);
     await ctx.daemon.start("sleep", ["infinity"]);
   },

@@ -18,6 +18,7 @@ import { hasData, isReady, isStandby, readControl } from "./shared/postgresql/fi
 import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
 import { checkManualPromotion } from "./shared/postgresql/manual-promotion.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
+import { preflight } from "./shared/postgresql/preflight.ts";
 import { monitorPrimary, shutDown } from "./shared/postgresql/primary.ts";
 import { promote, resume } from "./shared/postgresql/promotion.ts";
 import { read, readIfReady } from "./shared/postgresql/reading.ts";
@@ -188,6 +189,7 @@ export default defineResourceAgent({
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
   monitor,
+  preflight,
   async start(ctx) {
     if ((await ctx.daemon.adopt()).identity !== undefined) return;
     await clearJob(ctx);

@@ -4,6 +4,8 @@
 
 import {
   AgentError,
+  checkDaemon,
+  type DaemonOptions,
   Duration,
   defineResourceAgent,
   LIMIT_NAMES,
@@ -32,6 +34,26 @@ function readEnvironment(args: readonly string[]): Record<string, string> {
     environment[word.slice(0, split)] = word.slice(split + 1);
   }
   return environment;
+}
+
+interface Launch {
+  readonly directory: string;
+  readonly environment: readonly string[];
+  readonly user?: string;
+  readonly group?: string;
+  readonly limits?: string;
+  readonly logFile?: string;
+}
+
+function daemonOptions({ directory, environment, user, group, limits, logFile }: Launch): DaemonOptions {
+  return {
+    directory,
+    env: readEnvironment(environment),
+    ...(user === undefined ? {} : { user }),
+    ...(group === undefined ? {} : { group }),
+    ...(limits === undefined ? {} : { limits: readLimits(limits) }),
+    ...(logFile === undefined ? {} : { logFile }),
+  };
 }
 
 function portsOf(url: string | undefined): string[] {
@@ -103,15 +125,9 @@ export default defineResourceAgent({
       async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, portsOf(ctx.params.readyUrl))),
     );
   },
+  preflight: async (ctx) => checkDaemon(ctx, ctx.params.program, ctx.params.arguments, daemonOptions(ctx.params)),
   async start({ daemon, fetch, params, remainingMs, resource, sleep }) {
-    await daemon.start(params.program, params.arguments, {
-      directory: params.directory,
-      env: readEnvironment(params.environment),
-      ...(params.user === undefined ? {} : { user: params.user }),
-      ...(params.group === undefined ? {} : { group: params.group }),
-      ...(params.limits === undefined ? {} : { limits: readLimits(params.limits) }),
-      ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
-    });
+    await daemon.start(params.program, params.arguments, daemonOptions(params));
     if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
     starting.add(resource);
   },

@@ -9,6 +9,7 @@ import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
 import { isInPhase, recordPhase } from "./shared/redis/phase.ts";
 import { currentPosition } from "./shared/redis/position.ts";
+import { preflight } from "./shared/redis/preflight.ts";
 import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./shared/redis/replica.ts";
@@ -129,6 +130,7 @@ export default defineResourceAgent({
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
   monitor,
+  preflight,
   async start(ctx) {
     if (!(await isAlive(ctx))) {
       await refuseHeldPort(ctx);

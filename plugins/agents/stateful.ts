@@ -2,7 +2,7 @@
 //
 // The role is stored with the process's identity, so it never outlives the process.
 
-import { defineResourceAgent, type ProcessIdentity, type State, Type } from "systole/sdk";
+import { checkDaemon, defineResourceAgent, type ProcessIdentity, type State, Type } from "systole/sdk";
 
 function roleMark({ pid, startTicks, bootId }: ProcessIdentity): string {
   return `promoted ${bootId} ${startTicks} ${pid}`;
@@ -40,6 +40,7 @@ export default defineResourceAgent({
     await promotionScore(promoted ? params.promotedScore : params.score);
     return promoted ? "promoted" : "running";
   },
+  preflight: (ctx) => checkDaemon(ctx, "sleep", ["infinity"]),
   async start({ daemon, params, promotionScore, state }) {
     const identity = await daemon.start("sleep", ["infinity"]);
     if (!(await isPromoted(state, identity))) await promotionScore(params.score);

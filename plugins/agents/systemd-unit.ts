@@ -4,6 +4,7 @@
 import {
   AgentError,
   type Context,
+  checkUnit,
   defineResourceAgent,
   type Run,
   type RunResult,
@@ -52,6 +53,10 @@ function parseState(unit: string, shown: RunResult) {
     detail: `${unitProperty(shown, "SubState")}, ${result}`,
     shown,
   };
+}
+
+function enabledWarning(unit: string): string {
+  return `systemd starts ${unit} at each boot, so it could run on several nodes. Run: systemctl disable ${unit}`;
 }
 
 const permissions = {
@@ -175,6 +180,12 @@ export default defineResourceAgent({
     return { failed: `systemd says that ${unit} is ${active} (${detail})` };
   },
   watch: async ({ params: { unit } }) => [{ unit }],
+  async preflight(ctx) {
+    const { unit } = ctx.params;
+    const shown = await unitOf(ctx).show();
+    if (unitProperty(shown, "UnitFileState") === "enabled") return { notReady: enabledWarning(unit), cause: "local" };
+    return checkUnit(unit, shown);
+  },
   async start(ctx) {
     const { params, run, sleep } = ctx;
     const { unit } = params;
@@ -182,11 +193,7 @@ export default defineResourceAgent({
     if (load === "not-found") throw new AgentError("not-installed", `This node has no unit ${unit}.`);
     if (load === "masked")
       throw new AgentError("not-installed", `${unit} is masked on this node. Run: systemctl unmask ${unit}`);
-    if (file === "enabled")
-      throw new AgentError(
-        "arguments",
-        `systemd starts ${unit} at each boot, so it could run on several nodes. Run: systemctl disable ${unit}`,
-      );
+    if (file === "enabled") throw new AgentError("arguments", enabledWarning(unit));
     await control(run, await unitOf(ctx).prepareStart()).catch(async (error: unknown) => {
       // The unit's state says more than the job's result.
       const { active, shown } = await readState(ctx);

@@ -5,6 +5,7 @@ import { makeResolver } from "./cib/attribute-sets.ts";
 import { baseId, isResource, primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import { tagsOf } from "./edits/tag.ts";
+import { readResourcePattern } from "./values/pattern.ts";
 import { parseBoolean } from "./values/text.ts";
 
 /** As many as one picture can show. */
@@ -98,6 +99,87 @@ function nearest(start: string, relations: readonly Relation[], outermost: (id: 
   return { shown, complete: true };
 }
 
+/** What the constraints and groups of one configuration say about its resources. */
+interface Index {
+  /** By the id of a resource: the lists of those that it is ordered after or colocated with. */
+  readonly primaries: ReadonlyMap<string, readonly (readonly string[])[]>;
+  readonly parents: ReadonlyMap<string, string>;
+  readonly elements: ReadonlyMap<string, Element>;
+  readonly located: readonly LocatedResources[];
+}
+
+const indexes = new WeakMap<Element, Index>();
+
+function indexOf(cib: Element): Index {
+  const configuration = childrenNamed(cib, "configuration")[0] ?? cib;
+  const index = indexes.get(configuration) ?? readIndex(cib);
+  indexes.set(configuration, index);
+  return index;
+}
+
+function readIndex(cib: Element): Index {
+  const primaries = new Map<string, (readonly string[])[]>();
+  const [parents, elements] = [new Map<string, string>(), new Map<string, Element>()];
+  const relate = (dependent: string, ids: readonly string[]): void => {
+    if (primaries.get(dependent)?.push(ids) === undefined) primaries.set(dependent, [ids]);
+  };
+  const visit = (resource: Element): void => {
+    const members = resource.children.filter(isResource);
+    elements.set(idOf(resource), resource);
+    for (const member of members) parents.set(idOf(member), idOf(resource));
+    for (const [first, next] of neighbours(members)) relate(idOf(next), [idOf(first)]);
+    members.forEach(visit);
+  };
+  configSection(cib, "resources")?.children.filter(isResource).forEach(visit);
+
+  const names = new Names(cib, outermostIds(cib));
+  for (const { kind, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names)))
+    if (kind !== "anti-colocation") for (const id of dependent.ids) relate(id, primary.ids);
+
+  const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
+  const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names, elements) }));
+  return { primaries, parents, elements, located };
+}
+
+/** The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first. */
+export function* prerequisitesOf(cib: Element, primitive: string): Generator<string> {
+  const { primaries, parents, elements } = indexOf(cib);
+  const reached = new Set([primitive]);
+  const followed = new Set<string>();
+
+  for (const id of reached) {
+    if (id !== primitive && elements.get(id)?.name === "primitive") yield id;
+    if (id !== primitive)
+      for (const member of elements.get(id)?.children.filter(isResource) ?? []) reached.add(idOf(member));
+
+    // A member follows whatever its group or clone follows.
+    for (let own: string | undefined = id; own !== undefined && !followed.has(own); own = parents.get(own)) {
+      followed.add(own);
+      for (const other of primaries.get(own)?.flat() ?? []) reached.add(other);
+    }
+  }
+}
+
+export interface LocatedResources {
+  readonly constraint: Element;
+  readonly ids: readonly string[];
+}
+
+/** Each location constraint, with the resources that it names. */
+export function locatedResources(cib: Element): readonly LocatedResources[] {
+  return indexOf(cib).located;
+}
+
+function locatedBy(location: Element, names: Names, resources: ReadonlyMap<string, Element>): string[] {
+  const { rsc, "rsc-pattern": source } = location.attributes;
+  if (rsc !== undefined || source === undefined)
+    return [...names.ids(rsc), ...names.sets(location).flatMap(({ ids }) => ids)];
+
+  const read = readResourcePattern(source);
+  const wholes = [...resources.keys()].filter((id) => names.isOutermost(id));
+  return "fault" in read ? [] : wholes.filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
+}
+
 function outermostIds(cib: Element): ReadonlyMap<string, string> {
   const ids = new Map<string, string>();
   const visit = (resource: Element, top: string): void => {
@@ -126,6 +208,10 @@ class Names {
 
   ids(name = ""): string[] {
     return (this.#lists.get(name) ?? [baseId(name)]).filter((id) => this.#resources.has(id));
+  }
+
+  isOutermost(id: string): boolean {
+    return this.#resources.get(id) === id;
   }
 
   sets(constraint: Element): { ids: string[]; attributes: Element["attributes"] }[] {

@@ -2,9 +2,10 @@
 // colocation names them.
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
+import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
 import { REPORT_PREFIX } from "./records/resource-report.ts";
 
-const PREFIXES = [REPORT_PREFIX, "replication-"];
+const PREFIXES = [REPORT_PREFIX, PREFLIGHT_ATTRIBUTE, "replication-"];
 
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];

@@ -16,6 +16,7 @@ import { Bmcs } from "./calls/bmcs.ts";
 import { createCalls, type Planners } from "./calls/calls.ts";
 import { planDeviceCall } from "./calls/devices.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
+import { PreflightCalls } from "./calls/preflight.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { deferringStartup } from "./calls/startup.ts";
@@ -36,7 +37,7 @@ import { agentEnvironment } from "./classes/agent-environment.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
 import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
-import { type AgentClass, ScriptAgents } from "./classes/script-agents.ts";
+import { ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
@@ -158,12 +159,12 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
 /** `onCall` receives each call first. */
 function agentPlanner(
   plugins: Pick<PluginPool, "load">,
-  classes: Readonly<Record<string, AgentClass>>,
+  scripts: ScriptAgents,
   deps: InstanceDeps,
   watches: Watches,
   onCall: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
-  const agents = new AgentCalls(plugins, deps, new ScriptAgents(classes, deps), watches);
+  const agents = new AgentCalls(plugins, deps, scripts, watches);
   return (call) => {
     onCall(call);
     return agents.plan(call);
@@ -232,6 +233,10 @@ function withRecorder(options: PluginHostOptions): {
   return { options: { ...options, log }, watch: recorder };
 }
 
+function openReports({ cluster, nodeName, onAttribute }: PluginHostOptions): ReportPublisher {
+  return new ReportPublisher({ get: (name) => cluster?.attribute(nodeName, name), set: onAttribute });
+}
+
 /** Adds tracing and report publishing, which real calls have and update tests do not. */
 function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: ReportPublisher): InstanceDeps {
   return {
@@ -249,10 +254,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
   const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory);
-  const reports = new ReportPublisher({
-    get: (name) => options.cluster?.attribute(options.nodeName, name),
-    set: options.onAttribute,
-  });
+  const reports = openReports(options);
   const deps = withTracing(untracedDeps, recorder, reports);
   const pool = openPool(options, directory);
   const closing = new AbortController();
@@ -273,8 +275,10 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const arbiter = new ArbiterCalls(options.arbiter, plugins, deps);
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
+  const scripts = new ScriptAgents(resourceClasses, deps);
+  const preflights = new PreflightCalls(plugins, untracedDeps, scripts);
   const planners: Planners = {
-    "resource-agent": agentPlanner(plugins, resourceClasses, deps, watches, (call) => probes.noteAgent(call)),
+    "resource-agent": agentPlanner(plugins, scripts, deps, watches, (call) => probes.noteAgent(call)),
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
@@ -291,6 +295,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       const plan = (options?.mayDefer ? deferring : planners)[kind](call);
       return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
+    preflight: (call) => preflights.check(call, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,

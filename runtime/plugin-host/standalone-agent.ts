@@ -2,17 +2,20 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import type { PreflightResult } from "../../sdk/mod.ts";
 import { given } from "../kernel/objects.ts";
 import type { AgentCall, AgentOutcome } from "../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
+import { PreflightCalls } from "./calls/preflight.ts";
 import type { CapabilityCall } from "./capabilities/call-trace.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
 import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
 import { openPluginPool } from "./sandbox/plugin-pool.ts";
+import type { PreflightCall } from "./types.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
@@ -32,6 +35,8 @@ export interface StandaloneAgent {
   mayRun(resource: string): boolean;
   /** Never rejects, and resolves by the call's deadline. */
   call(call: AgentCall): Promise<AgentOutcome>;
+  /** Never rejects. */
+  preflight(call: PreflightCall): Promise<PreflightResult>;
   /** Terminates the agent's process. Its services keep running. */
   close(): Promise<void>;
 }
@@ -58,10 +63,9 @@ export async function openStandaloneAgent(
     daemons.close();
     throw error;
   });
-  const agents = new AgentCalls(
-    { load: async () => running },
-    { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport },
-  );
+  const plugins = { load: async () => running };
+  const traced = { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport };
+  const agents = new AgentCalls(plugins, traced);
   const calls = createCalls((_, text) =>
     options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
   );
@@ -73,6 +77,7 @@ export async function openStandaloneAgent(
       const { outdated: _outdated, ...outcome } = await calls.make("resource-agent", call, agents.plan(call));
       return outcome;
     },
+    preflight: async (call) => (await new PreflightCalls(plugins, traced).check(call)).result,
     async close() {
       await calls.close(CLOSE_GRACE_MS);
       await running.pluginProcess.close();

@@ -11,9 +11,10 @@ import type {
 import type { Element } from "../kernel/cib/element.ts";
 import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
+import type { PreflightFinding } from "../model/preflight/suppliers.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
-import type { CalledKind, CallId, PluginCalls } from "../services/calls.ts";
+import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
@@ -155,6 +156,11 @@ export interface CallInFlight {
   readonly overdue: boolean;
 }
 
+export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters" | "meta"> {
+  /** Default: the agent's advice, or 20 s. */
+  readonly timeoutMs?: number;
+}
+
 /** Performs single calls of plugins, and reports exactly one outcome for each. */
 export interface PluginHost {
   /** Never rejects, and resolves by the call's deadline. `mayDefer`: the caller handles StillStarting. */
@@ -163,6 +169,8 @@ export interface PluginHost {
     call: PluginCalls[Kind]["call"],
     options?: { readonly mayDefer: boolean },
   ): Promise<PluginCalls[Kind]["outcome"]>;
+  /** Checks whether a resource could start here. Never rejects, changes nothing, and is not listed as a call. */
+  preflight(call: PreflightCall): Promise<PreflightFinding>;
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /** Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it. */

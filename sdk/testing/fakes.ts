@@ -17,6 +17,7 @@ import type {
 } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { Permissions } from "../permissions.ts";
+import type { PreflightResult } from "../preflight-result.ts";
 import { createDollar } from "../standard/zx/dollar.ts";
 import { FakeFileSystem } from "./fake-files.ts";
 import { fakeHttp, type ScriptedFetch } from "./fake-http.ts";
@@ -144,6 +145,11 @@ function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
       };
       daemon.ended = undefined;
       return daemon.running.identity;
+    },
+    async check(program: string): Promise<PreflightResult> {
+      await guard();
+      if (options.programs?.includes(program) !== false) return "ready";
+      return { notReady: `The program ${program} is not installed.`, cause: "local" };
     },
     async adopt(): Promise<DaemonState> {
       await guard();

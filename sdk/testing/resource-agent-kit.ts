@@ -9,7 +9,12 @@ import {
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
-import { ACTION_SCENARIOS, VETO_SCENARIOS, WATCH_SCENARIOS } from "./conformance/agent/requests.ts";
+import {
+  ACTION_SCENARIOS,
+  PREFLIGHT_SCENARIOS,
+  VETO_SCENARIOS,
+  WATCH_SCENARIOS,
+} from "./conformance/agent/requests.ts";
 import {
   AGENT_SCENARIOS,
   PROMOTION_SCENARIOS,
@@ -56,12 +61,14 @@ function scenariosOf({
   notify,
   actions,
   watch,
+  preflight,
 }: AnyResourceAgentSpec): Readonly<Record<string, Scenario>> {
   return {
     ...AGENT_SCENARIOS,
     ...(promotion === undefined ? {} : PROMOTION_SCENARIOS),
     ...((promotion?.veto ?? promotion?.vetoStop) === undefined ? {} : VETO_SCENARIOS),
     ...(watch === undefined ? {} : WATCH_SCENARIOS),
+    ...(preflight === undefined ? {} : PREFLIGHT_SCENARIOS),
     ...(actions === undefined ? {} : ACTION_SCENARIOS),
     ...(reload === undefined && notify === undefined ? {} : RELOAD_SCENARIOS),
     ...(reload === undefined && reloadable !== undefined ? RELOADABLE_SCENARIOS : {}),
@@ -77,6 +84,7 @@ function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
     PROMOTION_SCENARIOS,
     VETO_SCENARIOS,
     WATCH_SCENARIOS,
+    PREFLIGHT_SCENARIOS,
     ACTION_SCENARIOS,
     RELOAD_SCENARIOS,
     RELOADABLE_SCENARIOS,

@@ -1,6 +1,6 @@
-// Minimal example of a resource agent: its service is a marker file. Replace the three functions with those of your service.
+// Minimal example of a resource agent: its service is a marker file. Replace the functions with those of your service.
 
-import { AgentError, defineResourceAgent, Type } from "systole/sdk";
+import { AgentError, checkFile, defineResourceAgent, Type } from "systole/sdk";
 
 export default defineResourceAgent({
   name: "example-agent",
@@ -20,6 +20,9 @@ export default defineResourceAgent({
     if (text === undefined) return "stopped";
     return text === params.text ? "running" : { failed: `${params.file} holds something else` };
   },
+
+  // Optional: could `start` succeed on this node? The other nodes ask this while one runs the service. Must have no side effects.
+  preflight: (ctx) => checkFile(ctx, ctx.params.file.replace(/\/[^/]*$/, "") || "/"),
 
   // Resolve when the service works. Must also succeed if it is already running.
   async start({ fs, log, params }) {

@@ -113,7 +113,7 @@ function isConfiguredName({ device, type: configuredType }: Parameters, { source
   return normal(source) === normal(device);
 }
 
-async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
+export async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
   if (isBind(ctx.params)) return await isConfiguredBind(ctx, mounts, mount);
   return isOnDisk(mount) ? await isConfiguredDisk(ctx, mount) : isConfiguredName(ctx.params, mount);
 }

@@ -14,7 +14,8 @@ import {
   unreleasedDisk,
 } from "./identity.ts";
 import { type Ctx, exclusive, type Parameters, parameters, permissions, TOLERANT } from "./manifest.ts";
-import { isWithin, type Mount, mountOf } from "./mounts.ts";
+import { hiddenMount, type Mount, mountOf } from "./mounts.ts";
+import { preflight } from "./preflight.ts";
 import { unmount } from "./unmount.ts";
 
 /** Classifies a failure of `mount`, so that the cluster knows whether another node could succeed. */
@@ -30,9 +31,7 @@ function mountError({ device, directory }: Parameters, stderr: string): AgentErr
 
 /** The new mount would hide a foreign one on the directory or below it. */
 function refuseForeignMount({ device }: Parameters, { mounts, directory }: Located): void {
-  const foreign = mounts.find(
-    (one) => isWithin(one.directory, directory) && one.type !== "autofs" && mountOf(mounts, one.directory) === one,
-  );
+  const foreign = hiddenMount(mounts, directory);
   if (foreign === undefined) return;
   const why = `${foreign.source} (${foreign.type}) is mounted on ${foreign.directory}`;
   throw new AgentError(
@@ -83,6 +82,7 @@ export default defineResourceAgent({
     return { state: "running", degraded: `${what}. The next start will not mount it. Rename it back, or restart.` };
   },
   watch: async (ctx) => [{ mount: (await locate(ctx)).directory }],
+  preflight,
   async start(ctx) {
     const located = await locate(ctx);
     const mount = located.own ?? (await mountDevice(ctx, located));

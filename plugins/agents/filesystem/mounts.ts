@@ -63,6 +63,13 @@ export function mountOf(mounts: readonly Mount[], path: string): Mount | undefin
   return top && descend(top);
 }
 
+/** A mount on the directory or below it, which a new mount there would hide. */
+export function hiddenMount(mounts: readonly Mount[], directory: string): Mount | undefined {
+  return mounts.find(
+    (one) => isWithin(one.directory, directory) && one.type !== "autofs" && mountOf(mounts, one.directory) === one,
+  );
+}
+
 /** A mount and all mounts on or below it, in unmount order. */
 export function subtree(mounts: readonly Mount[], mount: Mount): readonly Mount[] {
   const children = mounts

@@ -22,6 +22,7 @@ import { duplicateWarning, forgetDuplicates, isProbeDue, lookForDuplicates, soli
 import { readFingerprint } from "./fingerprint.ts";
 import { add, find, type Interface, readInterface } from "./interface.ts";
 import { type Configured, type Ctx, onDevice, parameters, permissions } from "./manifest.ts";
+import { preflight } from "./preflight.ts";
 import { removeAddresses } from "./removal.ts";
 import { releaseSource } from "./source.ts";
 import { keepSource, waitUntilUsable, withRoutes } from "./source-upkeep.ts";
@@ -164,6 +165,7 @@ export default defineResourceAgent({
   timeouts: { monitor: "5s", start: "20s", stop: "20s" },
   monitor,
   watch: async ({ params }) => readAddresses(params.address, params.prefix).map(({ local }) => ({ address: local })),
+  preflight,
   async start(ctx) {
     const addresses = readAddresses(ctx.params.address, ctx.params.prefix);
     // Concurrently, because clients wait for everything up to the first announcement.

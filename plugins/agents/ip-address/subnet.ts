@@ -35,7 +35,7 @@ function withoutLoopbackAliases({ name, addresses }: Listed): Listed {
 }
 
 /** The interfaces that have one of the addresses already, or else those whose subnets contain one. */
-async function candidateDevices(run: Run, addresses: readonly Address[]): Promise<readonly string[]> {
+export async function candidateDevices(run: Run, addresses: readonly Address[]): Promise<readonly string[]> {
   const interfaces = (await listInterfaces(run)).map(withoutLoopbackAliases);
   const holders = interfaces.filter((listed) =>
     listed.addresses.some((present) => addresses.some((address) => isSame(present, address))),

@@ -1,7 +1,17 @@
 // Extracts the TCP listen addresses from an nginx or HAProxy configuration, and detects reloads that would fail. The servers' own checks miss a port that is in
 // use. The parser is incomplete, so syntax that it does not understand never blocks a reload.
 
-import { covers, formatPortInUse, isOwn, listening, overlap, type Sockets } from "./workers.ts";
+import type { PreflightResult, Run } from "systole/sdk";
+import {
+  covers,
+  formatPortInUse,
+  isOwn,
+  type Listener,
+  listening,
+  overlap,
+  readListeners,
+  type Sockets,
+} from "./workers.ts";
 
 export interface Bind {
   /** As `ss` shows it. Undefined: the server may listen on these ports, at any address, or not at all. */
@@ -89,6 +99,16 @@ function hasPort({ first, last }: Bind, port: string): boolean {
   return first <= Number(port) && Number(port) <= last;
 }
 
+function isTakenBy(binds: readonly Bind[], other: Listener): boolean {
+  return binds.some((bind) => bind.host !== undefined && hasPort(bind, other.port) && overlap(bind.host, other.host));
+}
+
+/** For a server that does not run: whether its ports are free. */
+export async function checkPorts(run: Run, binds: readonly Bind[]): Promise<PreflightResult> {
+  const taken = (await readListeners(run))?.find((other) => isTakenBy(binds, other));
+  return taken === undefined ? "ready" : { notReady: formatPortInUse(taken), cause: "local" };
+}
+
 /** Whether the reload would remove the listener that serves `url`. */
 function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): boolean {
   const [, secure, name = "", port = secure ? "443" : "80"] =
@@ -102,11 +122,7 @@ function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): b
 export function bindProblem(binds: readonly Bind[], sockets: Sockets, url: string | undefined): string | undefined {
   // Its own listeners cannot be distinguished from others then.
   if (listening(sockets).length === 0) return undefined;
-  const taken = sockets.listeners.find(
-    (other) =>
-      !isOwn(sockets, other) &&
-      binds.some((bind) => bind.host !== undefined && hasPort(bind, other.port) && overlap(bind.host, other.host)),
-  );
+  const taken = sockets.listeners.find((other) => !isOwn(sockets, other) && isTakenBy(binds, other));
   if (taken !== undefined)
     return `The new configuration was not loaded, and a restart would fail too: ${formatPortInUse(taken)}`;
   if (url === undefined || !dropsListener(binds, sockets, url)) return undefined;

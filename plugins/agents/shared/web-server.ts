@@ -6,6 +6,7 @@ import {
   Duration,
   type Fetch,
   isAgentError,
+  type NotReady,
   type ResourceReport,
   type ResourceState,
   type State,
@@ -98,6 +99,21 @@ export async function stopServer({ daemon, params }: Service, signal: string): P
 export function refusal(server: string, why: string, action: "start" | "reload"): AgentError {
   const consequence = action === "reload" ? ", so a restart would fail too" : "";
   return new AgentError("arguments", `${server} refuses its configuration on this node${consequence}: ${why.trim()}`);
+}
+
+/** For `preflight`: what the server's refusal of its configuration says is missing. Rethrows any other error. */
+export function refusedConfiguration(error: unknown): NotReady {
+  if (!isAgentError(error) || error.code !== "arguments") throw error;
+  const notReady = error.message;
+  if (/Cannot assign requested address/i.test(notReady)) return { notReady, cause: "address" };
+
+  // A message names the line of the configuration besides the missing file.
+  const [, path] = /["']([/][^"']+)["']|file (\/\S+) :/.exec(notReady)?.filter(Boolean) ?? [];
+  const isAboutFile =
+    /No such file|unable to (?:load|stat|open)|cannot (?:load|open)|error opening|failed to open/i.test(notReady);
+  if (isAboutFile) return path === undefined ? { notReady, cause: "file" } : { notReady, cause: "file", path };
+
+  return /host not found|could not resolve/i.test(notReady) ? { notReady } : { notReady, cause: "local" };
 }
 
 interface Reload {

@@ -47,15 +47,19 @@ function listenerOf(line: string): Listener {
   return { host, port, pids, program: /\(\("([^"]*)"/.exec(line)?.[1], hasQueue: /^LISTEN\s+[1-9]/.test(line) };
 }
 
+/** All of the machine. Undefined without `ss`. */
+export async function readListeners(run: Run): Promise<readonly Listener[] | undefined> {
+  return (await run("ss", ["-Hltnp"]).catch(() => undefined))?.stdout.split("\n").map(listenerOf);
+}
+
 /** Undefined if the server is not running or its sockets are not visible, as without `ss`. */
 export async function socketsOf({ daemon, fs, run }: SocketDeps): Promise<Sockets | undefined> {
   const { identity } = await daemon.adopt();
   if (identity === undefined) return undefined;
-  const shown = await run("ss", ["-Hltnp"]).catch(() => undefined);
+  const listeners = await readListeners(run);
   // Read second, so that no worker that ss has seen is missing.
   const children = await fs.readText(`/proc/${identity.pid}/task/${identity.pid}/children`);
-  if (shown === undefined || children === undefined) return undefined;
-  const listeners = shown.stdout.split("\n").map(listenerOf);
+  if (listeners === undefined || children === undefined) return undefined;
   return { master: String(identity.pid), workers: children.trim().split(" "), listeners };
 }
 

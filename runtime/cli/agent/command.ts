@@ -17,6 +17,7 @@ const VERBS = [
   "reload",
   "veto",
   "action",
+  "preflight",
   "validate",
 ] as const;
 
@@ -53,7 +54,7 @@ export function agentCommand(io: CliIo): Command {
       .option("--inspect", "wait for a debugger (Chrome, VS Code) and disable the timeouts")
       .addHelpText(
         "after",
-        "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.",
+        "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.\nFor preflight: 0 ready, 1 not ready, 3 unknown.",
       )
       .action(async (operation: string, agent: string, options: RunFlags) => {
         const { runAgent } = await import("./run.ts");

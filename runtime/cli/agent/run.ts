@@ -82,6 +82,13 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
       const resource = flags.resource ?? agent.manifest.name;
       report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: directory });
       const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
+      if (verb === "preflight") {
+        report.call(verb);
+        return report.endPreflight(
+          await agent.preflight(flags.inspect ? { ...operation, timeoutMs: Infinity } : operation),
+        );
+      }
+
       const ended = endWithoutParameters(agent, operation, cluster);
       if (ended !== undefined) return report.end(verb, ended);
       const perform = async (call: AgentCall): Promise<AgentOutcome> => {

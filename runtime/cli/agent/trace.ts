@@ -1,6 +1,7 @@
 // Prints the trace of `agent run`: each agent call, its capability calls with their results, and the final outcome.
 
 import { isDeepStrictEqual } from "node:util";
+import type { PreflightResult } from "../../../sdk/mod.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
 import type { PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
@@ -119,14 +120,21 @@ export class TracePrinter {
   }
 
   /** Returns the exit code. */
-  end(verb: string, { rc, status, reason }: ExitStatus): number {
+  endPreflight(result: PreflightResult): number {
+    if (result === "ready") return this.end("preflight", { rc: 0, status: "done", reason: "" }, result);
+    if ("unknown" in result) return this.end("preflight", { rc: 3, status: "done", reason: result.unknown }, "unknown");
+    return this.end("preflight", { rc: 1, status: "done", reason: result.notReady }, "not ready");
+  }
+
+  /** Returns the exit code. `meaning`: that of the code, if it is not OCF's. */
+  end(verb: string, { rc, status, reason }: ExitStatus, meaning?: string): number {
     if (this.#asJson) {
       const document = { verb, ...this.#heading, exitCode: rc, status, reason, calls: this.#calls, log: this.#log };
       this.#io.out(`${JSON.stringify(document)}\n`);
       return rc;
     }
     this.#printRepeats(this.#calls.at(-1));
-    const resultText = status === "timeout" ? "timed out" : ocfResultText(rc);
+    const resultText = status === "timeout" ? "timed out" : (meaning ?? ocfResultText(rc));
     const why = reason === "" ? "" : `: ${reason}`;
     this.#io.out(`${verb}: ${resultText} (exit code ${rc})${why}\n`);
     return rc;

@@ -28,7 +28,7 @@ export function permanentAttributes(configuration: Configuration, name: string):
 }
 
 /** A cluster node's attributes for rule evaluation, including built-in ones such as #uname. */
-function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
+export function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
   const configuration = configurationAt(cib, moment);
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
   const { id = name, uname = name } = node?.attributes ?? {};

@@ -4,6 +4,7 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { oneLine } from "../one-line.ts";
 import { tryParseJson } from "../values/text.ts";
+import { PREFLIGHT_ATTRIBUTE } from "./preflight.ts";
 
 export const REPORT_PREFIX = "systole-report-";
 
@@ -51,7 +52,9 @@ export function unavailableReason(text: string | null): string | undefined {
   return typeof reason === "string" ? oneLine(reason) : undefined;
 }
 
-/** Attributes in which monitors and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */
+/** Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */
 export function isBookkeeping(attribute: string): boolean {
-  return attribute.startsWith(REPORT_PREFIX) || attribute.startsWith("replication-");
+  return (
+    attribute.startsWith(REPORT_PREFIX) || attribute === PREFLIGHT_ATTRIBUTE || attribute.startsWith("replication-")
+  );
 }

@@ -8,6 +8,7 @@ import type {
   BaseContext,
   Cluster,
   Daemon,
+  DaemonOptions,
   DaemonStop,
   Fetch,
   Log,
@@ -28,6 +29,7 @@ import type { ClusterView, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import type { TraceCall } from "./call-trace.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
+import { checkDaemonStart } from "./daemon-check.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
 import type { Grants, InstanceGrants } from "./grants.ts";
@@ -46,7 +48,7 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
   readonly lifetime: Lifetime;
   readonly redact: (text: string) => string;
   readonly run?: Run;
-  readonly daemon?: Daemon;
+  readonly daemon?: Required<Daemon>;
   readonly fetch?: Fetch;
   readonly udp?: Required<Udp>;
   readonly attributes?: Attributes;
@@ -198,18 +200,24 @@ function checkScore(score: number | undefined): number | null {
   return score;
 }
 
-function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
+function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Required<Daemon> {
   const { grants, log } = parts;
   const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact, parts.forResource);
+  const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
+    grants.check({ kind: "daemon", program, args });
+    for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
+    await checkProgramOptions(parts, options);
+    if (options.logFile === undefined) return options;
+    return { ...options, logFile: await checkPath(grants, "write", options.logFile) };
+  };
+
   return {
-    start: guard(async (program, args = [], options = {}) => {
-      grants.check({ kind: "daemon", program, args });
-      for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
-      await checkProgramOptions(parts, options);
-      if (options.logFile === undefined) return await daemon.start(program, args, options);
-      const logFile = await checkPath(grants, "write", options.logFile);
-      return await daemon.start(program, args, { ...options, logFile });
-    }),
+    start: guard(async (program, args = [], options = {}) =>
+      daemon.start(program, args, await permitted(program, args, options)),
+    ),
+    check: guard(async (program, args = [], options = {}) =>
+      checkDaemonStart(program, await permitted(program, args, options)),
+    ),
     adopt: guard(() => daemon.adopt()),
     signal: guard((signal) => daemon.signal(signal)),
     stop: guard((options = {}) =>

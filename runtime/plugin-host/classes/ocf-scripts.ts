@@ -1,7 +1,7 @@
 // The agent class `ocf`: the action is the script's only argument, and everything else is in its environment.
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
-import type { RunResult } from "../../../sdk/mod.ts";
+import { isAgentError, OCF_EXIT_CODES, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
 import { type AgentMetadata, reloadAction, restartParameters } from "../../compat/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
@@ -15,6 +15,10 @@ const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
 /** For the cluster, not the agent. */
 const EXPECTED_RESULT = "op_target_rc";
+
+const VALIDATE = "validate-all";
+/** At this level, the validation also covers the local host. */
+const HOST_CHECK_LEVEL = "10";
 
 const NEED_NO_REASON = new Set([0, 7, 8]);
 
@@ -31,7 +35,33 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
       return { path: found.path, args: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
     },
     interpret: (result) => ({ code: result.code, reason: reasonOf(result) }),
+    async preflight(call, { run, redact }) {
+      const { id, provider = "", type } = call.resource;
+      const found = await agents.find(id, { provider, type }).catch((error: unknown) => {
+        if (isAgentError(error)) return error.message;
+        throw error;
+      });
+      if (typeof found === "string") return { notReady: found, cause: "local" };
+
+      const metadata = await agents.metadata(found);
+      if (metadata?.actions.some(({ name }) => name === VALIDATE) !== true)
+        return { unknown: `The agent ${type} has no action ${VALIDATE}.` };
+
+      const variables = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf({ ...call, intervalMs: 0 }) };
+      const result = await run(found.path, [VALIDATE], { ...variables, [CHECK_LEVEL]: HOST_CHECK_LEVEL });
+      return validationResult(result.code, redact(reasonOf(result), notesOf(metadata)));
+    },
   };
+}
+
+/** Agents also use the code for an invalid configuration when a file is missing, so it does not tell the cause. */
+function validationResult(code: number, reason: string): PreflightResult {
+  if (code === 0) return "ready";
+
+  const text = `${VALIDATE} ended with exit code ${code}${reason === "" ? "." : `: ${reason}`}`;
+  if (code === OCF_EXIT_CODES["not-installed"]) return { notReady: text, cause: "file" };
+  const isVerdict = code !== OCF_EXIT_CODES.unimplemented && Object.values(OCF_EXIT_CODES).includes(code);
+  return isVerdict ? { notReady: text } : { unknown: text };
 }
 
 function notesOf(metadata: AgentMetadata): ParameterNotes {
@@ -40,7 +70,13 @@ function notesOf(metadata: AgentMetadata): ParameterNotes {
 }
 
 /** Zero bytes are replaced, because they would end a variable. */
-function variablesOf({ resource, parameters, meta, timeoutMs, intervalMs }: AgentCall): Record<string, string> {
+function variablesOf({
+  resource,
+  parameters,
+  meta,
+  timeoutMs,
+  intervalMs,
+}: Omit<AgentCall, "id" | "verb">): Record<string, string> {
   const variables: Record<string, string> = {
     OCF_RESOURCE_INSTANCE: resource.id,
     OCF_RESKEY_crm_feature_set: CRM_FEATURE_SET,

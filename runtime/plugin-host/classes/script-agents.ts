@@ -1,6 +1,6 @@
 // Runs resource agents through an `AgentClass`: one program per invocation, whose exit code is the result.
 
-import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import { AgentError, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -17,6 +17,7 @@ import type { InstanceDeps } from "../calls/instance.ts";
 import { redact } from "../catalogue/redact.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
+import type { PreflightCall } from "../types.ts";
 import { NOT_RUNNING, OK } from "./service-common.ts";
 
 export interface ScriptCommand {
@@ -37,11 +38,20 @@ export interface ScriptResult {
 /** Runs a program within the call's deadline. Resolves whatever its exit code is. */
 export type RunProgram = (path: string, args: readonly string[]) => Promise<RunResult>;
 
+/** What a class needs for a preflight. */
+export interface ScriptCheck {
+  run(path: string, args: readonly string[], environment?: Readonly<Record<string, string>>): Promise<RunResult>;
+  /** Removes the secrets of the resource. `notes` name those that the agent declares. */
+  redact(text: string, notes?: ParameterNotes): string;
+}
+
 /** A built-in class of resource agents, such as `ocf` or `systemd`. */
 export interface AgentClass {
   /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
   interpret(result: RunResult, call: AgentCall): ScriptResult;
+  /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
+  preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
   /** For a result that is not a success: a better reason, if the system has one. `run` has a short deadline. */
   explain?(result: RunResult, call: AgentCall, run: RunProgram): Promise<string | undefined>;
   /** What to watch while a resource of this type runs. */
@@ -129,6 +139,29 @@ export class ScriptAgents implements ScriptRunner {
       reason: oneLine(redact(explanation ?? reason, hidden), limit),
       ...given({ notes }),
     };
+  }
+
+  async preflight(
+    call: Required<PreflightCall>,
+    { given: parameters, secrets }: ResolvedParameters<string>,
+    signal: AbortSignal,
+  ): Promise<PreflightResult> {
+    const kind = this.#classes.get(call.resource.class);
+    assert(kind !== undefined, `a preflight of ${agentName(call.resource)}, which no class serves`);
+
+    const context = {
+      signal,
+      childEnvironment: this.#deps.childEnvironment,
+      isAgent: true,
+      forResource: call.resource.id,
+    };
+    return await kind.preflight(
+      { ...call, parameters },
+      {
+        run: (path, args, env = {}) => runCommand(path, args, { env, allowFailure: true }, context),
+        redact: (text, notes) => redact(text, [...secrets, ...secretValues(parameters, notes)]),
+      },
+    );
   }
 
   async #runScript(

@@ -11,7 +11,10 @@ export const NOT_INSTALLED = 5;
 export const NOT_RUNNING = 7;
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
-export function verbFor({ resource, verb }: AgentCall, verbs: Partial<Record<AgentVerb, string>>): string {
+export function verbFor(
+  { resource, verb }: Pick<AgentCall, "resource" | "verb">,
+  verbs: Partial<Record<AgentVerb, string>>,
+): string {
   const action = verbs[verb];
   if (action === undefined) throw new AgentError("unimplemented", `${resource.id}: a system service cannot "${verb}".`);
   const problem = serviceNameProblem({ class: resource.class, type: resource.type });

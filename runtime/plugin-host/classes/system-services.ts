@@ -4,6 +4,7 @@
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
+import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 import { lastLine, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
@@ -31,6 +32,7 @@ export function systemServices(
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
     interpret: (result, call) => present().interpret(result, call),
+    preflight: (call, check) => present().preflight(call, check),
     explain: async (result, call, run) => present().explain?.(result, call, run),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
@@ -48,6 +50,13 @@ function initScripts(
       if ((await visibleFacts(path)) === undefined)
         throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
       return { path, args: [action], environment };
+    },
+    async preflight({ resource }) {
+      verbFor({ resource, verb: "start" }, { start: "start" });
+      const path = join(directory, resource.type);
+      const facts = await visibleFacts(path);
+      if (facts?.type === "file" && (facts.mode & ANYBODY_MAY_EXECUTE) !== 0) return "ready";
+      return { notReady: `${path} ${facts === undefined ? "does not exist" : "is not executable"}.`, cause: "local" };
     },
     interpret(result, { verb }) {
       // A script may report a stopped service as a failure.

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
-import { type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
+import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
 import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 
@@ -59,6 +59,14 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       if (verb === "reload") return { path, args: unit.prepareReload() };
       const result = await unit.monitor();
       return result === "running" ? SUCCESS : { path, args: [], result };
+    },
+    async preflight({ resource }, { run }) {
+      verbFor({ resource, verb: "start" }, { start: "start" });
+      if (!existsSync(runtimeDirectory)) return { notReady: "This machine does not run systemd.", cause: "local" };
+
+      const name = unitOf(resource.type);
+      const access: SystemdAccess = { ...FILES, systemctl: (args) => run(path, args), warn: () => undefined };
+      return checkUnit(name, await new SystemdUnit(name, access, runtimeDirectory).show());
     },
     watchesOf: (type) => [{ unit: unitOf(type) }],
     interpret(result, { verb, resource }) {

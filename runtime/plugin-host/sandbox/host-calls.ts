@@ -132,6 +132,11 @@ const METHODS: readonly HostMethod[] = [
     Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) }),
     (context, { program, args, options }) => granted(context, "daemon", program).start(program, args, options),
   ),
+  method(
+    "daemon.check",
+    Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) }),
+    (context, { program, args, options }) => granted(context, "daemon", program).check(program, args, options),
+  ),
   method("daemon.adopt", Form({}), (context) => granted(context, "daemon").adopt()),
   method(
     "daemon.signal",

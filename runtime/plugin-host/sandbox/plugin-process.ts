@@ -28,6 +28,7 @@ const ATTEMPT_ENDED = new Error("The process that began this is gone, or has ans
 /** Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not begun. */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
+  "preflight",
   "stop",
   "promotion.demote",
   "power",

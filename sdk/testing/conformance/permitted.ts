@@ -107,8 +107,9 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
   switch (name) {
     case "run":
     case "spawn":
+    case "daemon.check":
     case "daemon.start": {
-      const kind = name === "daemon.start" ? "daemon" : "run";
+      const kind = name.startsWith("daemon.") ? "daemon" : "run";
       return [{ kind, program: String(first), args: texts(second) }, ...optionRequests(third, values)];
     }
     case "shell":

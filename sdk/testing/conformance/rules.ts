@@ -183,6 +183,10 @@ export const AGENT_RULES = {
     law: "`watch` must return a list of processes, units, links, addresses and mounts, and change nothing.",
     why: "Otherwise the node ignores it, and notices a crash only at the next recurring monitor.",
   },
+  "preflight-changes-nothing": {
+    law: "`preflight` must change nothing, and must return ready, or not ready or unknown with a reason.",
+    why: "It runs again and again on nodes where the service must not run, and while another node has its data.",
+  },
   "actions-answer": {
     law: "An action must return a message or fail, and `stop` must work after it.",
     why: "The message is all that the operator sees. The cluster does not know what the action has begun, and may stop the service next.",

@@ -64,6 +64,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       if (kind === "fence-device") throw new Error("a plugin host that rejects");
       return { outcome: "done" };
     },
+    preflight: async () => ({ result: "ready", paths: [] }),
     cutsOff: () => Promise.resolve(undefined),
     output: { read: async () => undefined, numberedInstances: async () => [] },
     expireOutput: () => Promise.resolve(),

@@ -1,6 +1,6 @@
 // Starts the local PostgreSQL server, as a standby or as a primary.
 
-import { AgentError, pollUntil } from "systole/sdk";
+import { AgentError, pollUntil, type RunResult } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
 import { hasFile, isReady, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -20,11 +20,16 @@ export function configurationFile({ params }: Ctx, prefix: readonly string[], op
   return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
 }
 
-/** The value of a setting in the configuration files. Empty if they are invalid, which the start then reports. */
-export async function configuredValue(ctx: Ctx, name: string): Promise<string> {
+/** Has the server read its configuration files, and print one setting. */
+export async function querySetting(ctx: Ctx, name: string): Promise<RunResult> {
   const { binaries, dataDirectory, user } = ctx.params;
   const args = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
-  return (await ctx.run(`${binaries}/postgres`, args, { user, allowFailure: true })).stdout.trim();
+  return await ctx.run(`${binaries}/postgres`, args, { user, allowFailure: true });
+}
+
+/** The value of a setting in the configuration files. Empty if they are invalid, which the start then reports. */
+export async function configuredValue(ctx: Ctx, name: string): Promise<string> {
+  return (await querySetting(ctx, name)).stdout.trim();
 }
 
 /** Whether the data was restored for a point-in-time recovery that has not run yet. */

@@ -36,17 +36,19 @@ export interface Reading extends Data {
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
 }
 
-export async function launch(ctx: Ctx): Promise<void> {
-  const { daemon, params, node } = ctx;
-  const { program, configuration, port, tlsCa, addresses, user } = params;
+export function serverArguments({ params, node }: Ctx): string[] {
+  const { configuration, port, tlsCa, addresses } = params;
   const ports = tlsCa === undefined ? [`${port}`] : ["0", "--tls-port", `${port}`, "--tls-replication", "yes"];
   const foreground = ["--daemonize", "no", "--supervised", "no"];
   const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NO_UPSTREAM];
+  return [configuration, "--port", ...ports, ...foreground, ...replica];
+}
 
+export async function launch(ctx: Ctx): Promise<void> {
   await createRuntimeDirectories(ctx);
   await recordRestart(ctx);
   await recordPhase(ctx, "loading");
-  await daemon.start(program, [configuration, "--port", ...ports, ...foreground, ...replica], { user });
+  await ctx.daemon.start(ctx.params.program, serverArguments(ctx), { user: ctx.params.user });
 }
 
 /** `timeLeftMs`: see Session. */

@@ -11,7 +11,7 @@ const KILL_TIMEOUT_MS = 5_000;
 const GRACE_MS = 10_000;
 
 /** Valid only while the instance has no server of its own. */
-async function respondingServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
+export async function respondingServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
   const info = await withServer(ctx, (redis) => redis.call("INFO")).catch(() => undefined);
   if (info === undefined) return undefined;
   return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };

@@ -96,6 +96,7 @@ export function guestContext(
     shell: programOf(callHost, "shell"),
     daemon: {
       start: callHost("daemon.start"),
+      check: callHost("daemon.check"),
       adopt: callHost("daemon.adopt"),
       signal: callHost("daemon.signal"),
       stop: callHost("daemon.stop"),

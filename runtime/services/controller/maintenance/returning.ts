@@ -10,6 +10,7 @@ import { given } from "../../../kernel/objects.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
 import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
+import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
@@ -24,9 +25,10 @@ const RESTORED = "systole-restored";
 
 const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
 
-/** Each incarnation is unfenced ("#"), and its probes make their own reports. */
+/** Each incarnation is unfenced ("#"), and makes its own reports and preflight checks. */
 function survives(name: string): boolean {
-  return !SHUTDOWN_ATTRIBUTES.has(name) && !name.startsWith("#") && !name.startsWith(REPORT_PREFIX);
+  const isOwn = name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE;
+  return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
 }
 
 /** Keeps the record of each node that is leaving up to date, and removes that of a node that stays after all. */

@@ -1,6 +1,9 @@
-// Scenarios for the calls besides the operations: vetoes, watches and actions.
+// Scenarios for the calls besides the operations: vetoes, watches, preflights and actions.
 
+import { isAgentError } from "../../../errors.ts";
+import { parsePreflightResult } from "../../../preflight-result.ts";
 import { parseWatches } from "../../../watch.ts";
+import { formatCall } from "../capability-call.ts";
 import { Violation } from "../finding.ts";
 import { type KitContext, messageOf } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
@@ -10,7 +13,7 @@ function isSentence(answer: unknown): boolean {
   return typeof answer === "string" && answer.trim() !== "";
 }
 
-/** The state that a veto or a watch must not change, keyed by its name in a finding. */
+/** The state that a veto, a watch or a preflight must not change, keyed by its name in a finding. */
 function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {
   const parts = {
     "the service": [world.daemon(), world.signals, truth?.state()],
@@ -75,6 +78,33 @@ export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
     } catch (error) {
       throw new Violation("watch-answers", `\`watch\` failed: ${messageOf(error)}`, { work });
     }
+  },
+};
+
+/** The capabilities that a node refuses in a preflight. */
+const CHANGES =
+  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.kill|schedule\.recheck|promotionScore)/;
+
+export const PREFLIGHT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+  async "preflight-changes-nothing"({ enter }) {
+    const rule = "preflight-changes-nothing";
+    const agent = await enter();
+    const work = agent.spec.preflight;
+    if (work === undefined) return;
+
+    const before = snapshot(agent);
+    const { call, outcome } = await agent.harness.call("preflight", work, (ctx) => agent.spec.preflight?.(ctx));
+    const change = call.requests.find(({ name }) => CHANGES.test(name));
+    if (change !== undefined)
+      throw new Violation(rule, `\`preflight\` called \`${formatCall(change)}\``, { trace: change.trace });
+    const changed = changedSince(before, agent);
+    if (changed !== undefined) throw new Violation(rule, `\`preflight\` changed ${changed}`, { work });
+
+    // The fake world may lack what the agent looks for.
+    if (isAgentError(outcome.error)) return;
+    if ("error" in outcome) throw new Violation(rule, `\`preflight\` failed: ${messageOf(outcome.error)}`, { work });
+    if (parsePreflightResult(outcome.answer) === undefined)
+      throw new Violation(rule, `\`preflight\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`, { work });
   },
 };
 

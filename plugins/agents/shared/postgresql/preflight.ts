@@ -1,0 +1,32 @@
+// Checks whether an instance could start on this node. An empty data directory is no problem: the start copies the primary.
+
+import { checkAll, checkDaemon, type PreflightResult } from "systole/sdk";
+import { hasData } from "./files.ts";
+import { canWrite } from "./layout.ts";
+import type { Ctx } from "./parameters.ts";
+import { querySetting } from "./server.ts";
+
+async function checkWritable(ctx: Ctx, path: string): Promise<PreflightResult> {
+  if (await canWrite(ctx, path)) return "ready";
+  return {
+    notReady: `${ctx.params.user} cannot write to ${path}. Create it, and give it to this user.`,
+    cause: "file",
+    path,
+  };
+}
+
+async function checkData(ctx: Ctx): Promise<PreflightResult> {
+  if (!(await hasData(ctx))) return await checkWritable(ctx, ctx.params.dataDirectory.replace(/(?!^)\/[^/]+$/, ""));
+
+  const { code, stderr } = await querySetting(ctx, "port");
+  return code === 0 ? "ready" : { notReady: `PostgreSQL refuses its configuration: ${stderr.trim()}`, cause: "file" };
+}
+
+export function preflight(ctx: Ctx): Promise<PreflightResult> {
+  const { binaries, dataDirectory, port, socket, user } = ctx.params;
+  return checkAll(
+    () => checkDaemon(ctx, `${binaries}/postgres`, ["-D", dataDirectory, "-p", `${port}`], { user }),
+    () => checkWritable(ctx, socket),
+    () => checkData(ctx),
+  );
+}

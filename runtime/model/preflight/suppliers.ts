@@ -1,0 +1,72 @@
+// Decides whether a preflight result holds although some of the resource's dependencies do not run on the node. See docs/internals/preflight.md.
+
+import type { NotReady, PreflightResult } from "../../../sdk/mod.ts";
+import { agentOf } from "../cib/resources.ts";
+import type { Definition, Preflight } from "../records/preflight.ts";
+
+/** What a running resource adds to its node. A `service` adds sockets and runtime files. */
+type Supply = "mount" | "address" | "device" | "service";
+
+const rows = (supply: Supply, provider: string, types: string): [string, Supply][] =>
+  types.split(" ").map((type) => [`ocf:${provider}:${type}`, supply]);
+
+/** Any other agent may supply anything but the operating system's software. */
+const SUPPLIES: ReadonlyMap<string, Supply> = new Map([
+  ...rows("mount", "systole", "filesystem"),
+  ...rows("mount", "heartbeat", "Filesystem"),
+  ...rows("address", "systole", "ip-address"),
+  ...rows("address", "heartbeat", "IPaddr IPaddr2 IPv6addr IPsrcaddr"),
+  ...rows("device", "linbit", "drbd"),
+  ...rows("device", "heartbeat", "LVM LVM-activate Raid1 crypt iscsi mdraid"),
+  ...rows("service", "systole", "dummy haproxy http-check nginx ping postgresql redis stateful"),
+  ...rows("service", "heartbeat", "Dummy apache mysql nginx pgsql redis"),
+  ...rows("service", "pacemaker", "Dummy Stateful ping"),
+]);
+
+const SOFTWARE_DIRECTORIES = ["/bin", "/sbin", "/lib", "/usr/bin", "/usr/sbin", "/usr/lib"];
+const RUNTIME_DIRECTORIES = ["/run", "/var/run", "/tmp"];
+
+/** An agent's result, with the paths that it concerns. */
+export interface PreflightFinding {
+  readonly result: PreflightResult;
+  /** Of the missing file, or of the parameters if the result is "ready": as written, and with symbolic links resolved. */
+  readonly paths: readonly string[];
+}
+
+function isAnyWithin(paths: readonly string[], directories: readonly string[]): boolean {
+  return paths.some((path) => directories.some((directory) => `${path}/`.startsWith(directory.replace(/\/*$/, "/"))));
+}
+
+function mountPointsOf({ resource, parameters }: Definition): string[] {
+  const directory = parameters.get("directory");
+  return SUPPLIES.get(agentOf(resource)) === "mount" && directory !== undefined ? [directory] : [];
+}
+
+function couldSupply(supplier: Definition, { cause }: NotReady, paths: readonly string[]): boolean {
+  if (cause === "local") return false;
+  if (cause === undefined) return true;
+
+  const supply = SUPPLIES.get(agentOf(supplier.resource));
+  if (supply === undefined)
+    return paths.length === 0 || paths.some((path) => !isAnyWithin([path], SOFTWARE_DIRECTORIES));
+  if (supply === "address" || cause !== "file") return cause === supply;
+  if (paths.length === 0) return supply !== "service";
+
+  const directories = { mount: mountPointsOf(supplier), device: ["/dev"], service: RUNTIME_DIRECTORIES };
+  return isAnyWithin(paths, directories[supply]);
+}
+
+/** `absent`: the resources that this one depends on and that do not run on the node, nearest first. */
+export function qualified({ result, paths }: PreflightFinding, absent: Iterable<Definition>): Preflight {
+  if (result !== "ready" && "unknown" in result) return { state: "unknown", reason: result.unknown };
+
+  for (const supplier of absent) {
+    const when = `It cannot be checked before ${supplier.resource.id} runs on the node`;
+    if (result !== "ready" && couldSupply(supplier, result, paths))
+      return { state: "unknown", reason: `${when}: ${result.notReady}` };
+    // The agent has seen only what the mount will hide.
+    if (result === "ready" && isAnyWithin(paths, mountPointsOf(supplier)))
+      return { state: "unknown", reason: `${when}: it uses files on that file system.` };
+  }
+  return result === "ready" ? { state: result } : { state: "not-ready", reason: result.notReady };
+}

@@ -1,0 +1,131 @@
+// Which resources a node checks with their preflight, and what it knows of them from the CIB.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import type { Moment } from "../cib/moment.ts";
+import { ruleAttributes } from "../cib/node-attributes.ts";
+import { propertiesIn } from "../cib/properties.ts";
+import { type ConfiguredResource, isDisabled } from "../cib/resources.ts";
+import { configuredNodes } from "../cib/sections.ts";
+import { locatedResources } from "../dependencies.ts";
+import { historiesOf } from "../history/entries.ts";
+import { type Definition, definitionOn, primitivesById } from "../records/preflight.ts";
+import { readHistory } from "../status/history.ts";
+import { ruleHolds } from "../values/rule.ts";
+import { INFINITY, parseScore } from "../values/score.ts";
+import { isTrue, parseBoolean, sameText } from "../values/text.ts";
+
+/** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */
+export type Presence = "stopped" | "running" | "promoted" | "unsettled";
+
+export interface Target extends Definition {
+  /** The resource, the node or the cluster is in maintenance, so the agent must not be called. */
+  readonly isPaused: boolean;
+}
+
+/** The resource itself, then its group and its clone. */
+function lineageOf(resource: ConfiguredResource): ConfiguredResource[] {
+  return [resource, ...(resource.parent === undefined ? [] : lineageOf(resource.parent))];
+}
+
+function cloneOf(resource: ConfiguredResource): ConfiguredResource | undefined {
+  return lineageOf(resource).find(({ config }) => config.name === "clone" || config.name === "master");
+}
+
+export function isPromotable(resource: ConfiguredResource): boolean {
+  const clone = cloneOf(resource);
+  return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
+}
+
+/** The ids that a location constraint bans from the node, and those that one allows there. Constraints on the promoted role count as neither. */
+function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment) {
+  const { input } = configurationAt(cib, moment);
+  const [banned, allowed] = [new Set<string>(), new Set<string>()];
+
+  for (const { constraint, ids } of locatedResources(cib)) {
+    const reference = childNamed(constraint, "rule");
+    const rule = reference && input.resolve(reference);
+    const { node, score = "0", role = "" } = { ...constraint.attributes, ...rule?.attributes };
+    const applies =
+      rule === undefined
+        ? sameText(node, attributes.get("#uname"))
+        : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
+    if (!applies || /^(?:promoted|master)$/i.test(role)) continue;
+
+    for (const id of ids) ((parseScore(score) ?? 0) <= -INFINITY ? banned : allowed).add(id);
+  }
+  return { banned, allowed };
+}
+
+/** The enabled primitives that the location constraints allow on the node, by id. Not fence devices, and nothing that runs in a container. */
+export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
+  const configuration = configurationAt(cib, moment);
+  const { maintenance, symmetric } = propertiesIn(configuration);
+  const attributes = ruleAttributes(cib, moment, node);
+  const { banned, allowed } = locationsOn(cib, attributes, moment);
+  const isNodePaused = maintenance || isTrue(attributes.get("maintenance"));
+
+  const targets = new Map<string, Target>();
+  for (const [id, resource] of primitivesById(configuration)) {
+    const lineage = lineageOf(resource);
+    if (resource.config.attributes["class"] === "stonith" || isDisabled(resource)) continue;
+    if (lineage.some((one) => one.config.name === "bundle" || banned.has(one.id))) continue;
+    if (!symmetric && !lineage.some((one) => allowed.has(one.id))) continue;
+
+    const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));
+    targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused });
+  }
+  return targets;
+}
+
+const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
+/** Of the instances of a unique clone, the later in this list counts. */
+const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];
+const presenceOfHistory = new WeakMap<Element, readonly [id: string, Presence]>();
+
+function readPresence(history: Element): readonly [id: string, Presence] {
+  const { base, activity } = readHistory(history, "", HISTORY_CONTEXT);
+  if (activity.pending !== undefined || (activity.failed && activity.role !== "Stopped")) return [base, "unsettled"];
+  if (activity.role === "Stopped") return [base, "stopped"];
+  return [base, activity.role === "Promoted" ? "promoted" : "running"];
+}
+
+/** By primitive id, from a <node_state>. */
+export function presencesIn(nodeState: Element | undefined): Map<string, Presence> {
+  const presences = new Map<string, Presence>();
+  for (const history of historiesOf(nodeState)) {
+    const [id, presence] = presenceOfHistory.get(history) ?? readPresence(history);
+    presenceOfHistory.set(history, [id, presence]);
+    if (PRECEDENCE.indexOf(presence) >= PRECEDENCE.indexOf(presences.get(id) ?? "stopped")) presences.set(id, presence);
+  }
+  return presences;
+}
+
+/** The meta attributes of a start, as far as they are known without a plan. OCF agents validate those of their clone. */
+export function startMeta(cib: Element, resource: ConfiguredResource, node: string): Record<string, string> {
+  const written = [...resource.meta].filter(([name]) => !Object.hasOwn(resource.config.attributes, name));
+  const meta = Object.fromEntries(written.map(([name, value]) => [name.replaceAll("-", "_"), value]));
+  if (cloneOf(resource) === undefined) return { ...meta, on_node: node };
+
+  const { promoted_max = meta["master_max"] ?? "1", promoted_node_max = meta["master_node_max"] ?? "1" } = meta;
+  const ofPromotion = { promoted_max, promoted_node_max, master_max: promoted_max, master_node_max: promoted_node_max };
+  const flag = (name: string): string => `${parseBoolean(meta[name]) ?? false}`;
+  return {
+    clone_max: `${configuredNodes(cib).length}`,
+    clone_node_max: "1",
+    ...meta,
+    ...(isPromotable(resource) && ofPromotion),
+    clone: "0",
+    globally_unique: flag("globally_unique"),
+    notify: flag("notify"),
+    on_node: node,
+  };
+}
+
+/** Whether the start has parameters of its own, which a preflight does not get. */
+export function hasStartParameters({ config }: ConfiguredResource): boolean {
+  return childrenNamed(childNamed(config, "operations"), "op").some(
+    (operation) =>
+      operation.attributes["name"] === "start" && childNamed(operation, "instance_attributes") !== undefined,
+  );
+}

@@ -1,0 +1,335 @@
+// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/preflight.md.
+
+import { childNamed, type Element, element } from "../kernel/cib/element.ts";
+import type { Timers } from "../kernel/driver.ts";
+import type { QuorumState } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
+import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
+import type { Moment } from "../model/cib/moment.ts";
+import { agentOf, baseId } from "../model/cib/resources.ts";
+import { prerequisitesOf } from "../model/dependencies.ts";
+import { type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
+import {
+  hasStartParameters,
+  isPromotable,
+  type Presence,
+  presencesIn,
+  startMeta,
+  type Target,
+  targetsOn,
+} from "../model/preflight/targets.ts";
+import {
+  type Definition,
+  definitionOn,
+  PREFLIGHT_ATTRIBUTE,
+  type Preflight,
+  preflightText,
+  primitivesById,
+} from "../model/records/preflight.ts";
+import type { Cancel } from "../os/watch/source.ts";
+import type { PluginHost } from "../plugin-host/contracts.ts";
+import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
+
+/** Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps. */
+const STEP_DELAY_MS = 250;
+export const ROUND_MS = 60_000;
+/** With many resources, the rounds are further apart. */
+const ROUND_MS_PER_RESOURCE = 300;
+const CONCURRENT_CHECKS = 2;
+/** Checks wait for the node's operations, but not for ever: a start may take hours. */
+const MAX_YIELD_MS = 10_000;
+/** While checks remain, results are published at most this often. */
+const PUBLISH_INTERVAL_MS = 5_000;
+/** Well within the timeout of the health check. */
+const REFRESH_TIMEOUT_MS = 8_000;
+/** An earlier release would show the attribute, send alerts for it, and plan again at each change. */
+const FEATURE_LEVEL = 6;
+
+const READY: Preflight = { state: "ready" };
+const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
+
+export interface PreflightDeps {
+  readonly self: { readonly id: number; readonly name: string };
+  readonly host: {
+    readonly cib: Element;
+    readonly standing: QuorumState | undefined;
+    readonly stopping: boolean;
+    attribute(name: string, value: string | null): void;
+    pendingAttribute(name: string): string | null | undefined;
+    bug(error: unknown): void;
+  };
+  readonly plugins: Pick<PluginHost, "preflight" | "secretNames">;
+  /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
+  readonly machine: { readonly pendingResources: readonly string[] };
+  readonly secrets: { redact(text: string): string };
+  readonly timers: Pick<Timers, "after" | "nowMs">;
+  readonly moment: () => Moment;
+}
+
+interface Entry {
+  /** Differs if the agent or a parameter does. */
+  readonly key: string;
+  target: Target;
+  presence: Presence | undefined;
+  result: Preflight | undefined;
+}
+
+interface Publication {
+  /** The value for the attribute. */
+  readonly text: string | null;
+  readonly atMs: number;
+  /** The entries have changed since. */
+  isOutdated: boolean;
+}
+
+/** Programs put times and pids into their messages. Those alone are no change. */
+function isSame(one: Preflight | undefined, other: Preflight): boolean {
+  const masked = (result: Preflight | undefined) => JSON.stringify(result ?? null).replace(/\d+/g, "0");
+  return masked(one) === masked(other);
+}
+
+export class Preflights {
+  readonly #deps: PreflightDeps;
+  #entries = new Map<string, Entry>();
+  #presences: ReadonlyMap<string, Presence> = new Map();
+  readonly #due = new Set<string>();
+  readonly #checking = new Set<string>();
+  /** The callers of `refresh`. */
+  readonly #waiters = new Set<() => void>();
+  #configuration: Configuration | undefined;
+  /** Those of `#configuration`. Nothing is published before they are known. */
+  #secretNames: ReadonlySet<string> | undefined;
+  /** The parts of the CIB from which the entries were read. */
+  #seen: readonly unknown[] = [];
+  #published: Publication = { text: null, atMs: Number.NEGATIVE_INFINITY, isOutdated: false };
+  #yieldingSinceMs: number | undefined;
+  #cancelStep: Cancel | undefined;
+  #cancelRound: Cancel | undefined;
+  #isClosed = false;
+
+  constructor(deps: PreflightDeps) {
+    this.#deps = deps;
+    this.#scheduleRound();
+    this.changed();
+  }
+
+  /** Call after each change of the CIB or the view. */
+  changed(): void {
+    if (this.#isClosed) return;
+    this.#cancelStep ??= this.#deps.timers.after(STEP_DELAY_MS, () => {
+      this.#cancelStep = undefined;
+      this.#step();
+    });
+  }
+
+  /** Checks everything now. Resolves when the results are in the CIB, or after a timeout. */
+  refresh(): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel();
+        this.#waiters.delete(end);
+        resolve();
+      };
+      const cancel = this.#deps.timers.after(REFRESH_TIMEOUT_MS, end);
+      this.#waiters.add(end);
+      this.#startRound();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelStep?.();
+    this.#cancelRound?.();
+    for (const end of this.#waiters) end();
+  }
+
+  #scheduleRound(): void {
+    this.#cancelRound = this.#deps.timers.after(Math.max(ROUND_MS, this.#entries.size * ROUND_MS_PER_RESOURCE), () => {
+      this.#scheduleRound();
+      this.#startRound();
+    });
+  }
+
+  /** Problems go first: somebody may be waiting to see a repair. */
+  #startRound(): void {
+    this.#seen = [];
+    this.#readCib();
+    this.#addUnready();
+    for (const id of this.#entries.keys()) this.#due.add(id);
+    this.#step();
+  }
+
+  #addUnready(): void {
+    for (const [id, { result }] of this.#entries)
+      if (result !== undefined && result.state !== "ready") this.#due.add(id);
+  }
+
+  #step(): void {
+    if (this.#isClosed) return;
+    this.#readCib();
+    this.#beginChecks();
+    this.#publish();
+  }
+
+  get #isActive(): boolean {
+    const { standing, stopping } = this.#deps.host;
+    return !stopping && standing?.view.members.every(({ featureLevel }) => featureLevel >= FEATURE_LEVEL) === true;
+  }
+
+  #readCib(): void {
+    const { host, self, moment } = this.#deps;
+    const state = nodeState(host.cib, `${self.id}`);
+    const configuration = configurationAt(host.cib, moment());
+    const seen = [configuration, state, this.#isActive];
+    if (seen.every((part, index) => part === this.#seen[index])) return;
+    this.#seen = seen;
+
+    const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
+    const [entries, presences] = [this.#entries, this.#presences];
+    this.#presences = presencesIn(state);
+    this.#entries = new Map([...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target)]));
+    if (entries.size !== targets.size) this.#published.isOutdated = true;
+
+    // A dependency may have come or gone.
+    const isMoved = [...this.#presences].some(([id, presence]) => presence !== presences.get(id));
+    if (isMoved || configuration !== this.#configuration) this.#addUnready();
+    if (configuration !== this.#configuration) this.#learnSecretNames(configuration);
+  }
+
+  #learnSecretNames(configuration: Configuration): void {
+    const { host, plugins } = this.#deps;
+    this.#configuration = configuration;
+    this.#secretNames = undefined;
+
+    const learn = (names: ReadonlySet<string>): void => {
+      if (this.#configuration !== configuration) return;
+      this.#secretNames = names;
+      this.#published.isOutdated = true;
+      this.#step();
+    };
+    const tryAgainLater = (): void => {
+      if (this.#configuration === configuration) this.#configuration = undefined;
+    };
+    plugins
+      .secretNames(childNamed(host.cib, "configuration") ?? element("configuration"))
+      .then(learn, tryAgainLater)
+      .catch((error: unknown) => host.bug(error));
+  }
+
+  #updated(known: Entry | undefined, target: Target): Entry {
+    const { id } = target.resource;
+    const key = JSON.stringify([agentOf(target.resource), [...target.parameters]]);
+    const entry = known?.key === key ? known : { key, target, presence: undefined, result: undefined };
+    const presence = this.#presences.get(id);
+    if (entry !== known) this.#published.isOutdated = true;
+
+    // Without a probe it may be running here, so it waits for that, or for the next round.
+    const hasResumed = entry.target.isPaused && !target.isPaused;
+    if (presence === "stopped" && (entry.presence !== presence || hasResumed)) this.#due.add(id);
+    if (presence === "running" || presence === "promoted") this.#record(entry, READY);
+    return Object.assign(entry, { target, presence });
+  }
+
+  #record(entry: Entry, result: Preflight): void {
+    if (entry.result === result || isSame(entry.result, result)) return;
+    entry.result = result;
+    this.#published.isOutdated = true;
+  }
+
+  #pending(): ReadonlySet<string> {
+    return new Set(this.#deps.machine.pendingResources.map(baseId));
+  }
+
+  #beginChecks(): void {
+    if (this.#due.size === 0) return;
+    const pending = this.#pending();
+    const nowMs = this.#deps.timers.nowMs();
+    this.#yieldingSinceMs = pending.size === 0 ? undefined : (this.#yieldingSinceMs ?? nowMs);
+    const isYielding = this.#waiters.size === 0 && nowMs < (this.#yieldingSinceMs ?? -Infinity) + MAX_YIELD_MS;
+
+    for (const id of this.#due) {
+      const entry = this.#entries.get(id);
+      if (entry === undefined || entry.target.isPaused || (entry.presence ?? "stopped") !== "stopped") {
+        this.#due.delete(id);
+        continue;
+      }
+      if (isYielding || this.#checking.size >= CONCURRENT_CHECKS) break;
+      if (pending.has(id) || this.#checking.has(id)) continue;
+
+      this.#due.delete(id);
+      this.#check(id, entry).catch((error: unknown) => this.#deps.host.bug(error));
+    }
+
+    if (this.#due.size > 0) this.changed();
+    else this.#yieldingSinceMs = undefined;
+  }
+
+  async #check(id: string, entry: Entry): Promise<void> {
+    const { host, self, plugins } = this.#deps;
+    const { resource, parameters } = entry.target;
+    const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
+    const before = this.#presences;
+
+    this.#checking.add(id);
+    const finding = await plugins.preflight({
+      resource: { id, class: agentClass, type, ...given({ provider }) },
+      parameters: Object.fromEntries(parameters),
+      meta: startMeta(host.cib, resource, self.name),
+    });
+    this.#checking.delete(id);
+    if (this.#isClosed) return;
+
+    // An operation that has begun meanwhile may have been mistaken for a problem.
+    this.#readCib();
+    if (this.#pending().has(id)) this.#due.add(id);
+    else if (this.#presences.get(id) === before.get(id)) this.#record(entry, this.#resultOf(entry, finding, before));
+    this.#step();
+  }
+
+  #resultOf({ target }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {
+    const isCertain = finding.result === "ready" && finding.paths.length === 0;
+    const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(target.resource.id, before));
+    if (result.state === "ready") return READY;
+    if (result.state === "not-ready" && hasStartParameters(target.resource)) return HAS_START_PARAMETERS;
+    return { ...result, reason: this.#deps.secrets.redact(result.reason) };
+  }
+
+  /** Those that did not run here throughout the check. An unpromoted instance, as of DRBD, supplies nothing yet. */
+  *#absentPrerequisites(id: string, before: ReadonlyMap<string, Presence>): Generator<Definition> {
+    const { host, self, moment } = this.#deps;
+    const primitives = primitivesById(configurationAt(host.cib, moment()));
+    const pending = this.#pending();
+
+    for (const other of prerequisitesOf(host.cib, id)) {
+      const resource = primitives.get(other);
+      if (resource === undefined) continue;
+      const wanted = isPromotable(resource) ? "promoted" : "running";
+      const runs = before.get(other) === wanted && this.#presences.get(other) === wanted && !pending.has(other);
+      if (!runs) yield definitionOn(host.cib, resource, self.name, moment());
+    }
+  }
+
+  #publish(): void {
+    const { host, self, timers } = this.#deps;
+    const isIdle = this.#due.size === 0 && this.#checking.size === 0;
+    const isDue = isIdle || timers.nowMs() >= this.#published.atMs + PUBLISH_INTERVAL_MS;
+    if (this.#published.isOutdated && isDue && this.#secretNames !== undefined) {
+      const results = [...this.#entries.values()].flatMap(({ target, result }) =>
+        result === undefined ? [] : [[target, result] as const],
+      );
+      const text = results.length === 0 ? null : preflightText(results, this.#secretNames);
+      this.#published = { text, atMs: timers.nowMs(), isOutdated: false };
+    }
+    const { text, isOutdated } = this.#published;
+    if (isOutdated && !isDue) this.changed();
+
+    // The cluster drops the attribute when this node rejoins.
+    const committed = transientAttribute(host.cib, `${self.id}`, PREFLIGHT_ATTRIBUTE) ?? null;
+    const sent = host.pendingAttribute(PREFLIGHT_ATTRIBUTE);
+    if (!host.stopping && text !== (sent === undefined ? committed : sent)) host.attribute(PREFLIGHT_ATTRIBUTE, text);
+
+    // Without quorum nothing is committed, so there is nothing to wait for.
+    const isSettled = host.stopping || host.standing?.primary !== true || (isIdle && !isOutdated && text === committed);
+    if (isSettled) for (const end of this.#waiters) end();
+  }
+}

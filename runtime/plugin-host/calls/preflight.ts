@@ -1,0 +1,197 @@
+// Performs one preflight: the checks that need no agent code (agent, secrets, parameters), and then the agent's own.
+//
+// It bypasses the executor and the start records. So it leaves no history, and no operation ever waits for it.
+
+import { posix } from "node:path";
+import { AgentError, isAgentError, type PreflightResult } from "../../../sdk/mod.ts";
+import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
+import { oneLine } from "../../model/one-line.ts";
+import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
+import { parseMilliseconds } from "../../model/values/duration.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+import { fileCall } from "../../os/files/resource-files.ts";
+import { isNative } from "../../services/executor/ocf.ts";
+import { agentName } from "../../services/start-records/records.ts";
+import { readOnlyContext } from "../capabilities/read-only.ts";
+import { readParameters } from "../catalogue/parameters.ts";
+import { redact } from "../catalogue/redact.ts";
+import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
+import { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+import { GuestFailure } from "../sandbox/session.ts";
+import type { PreflightCall } from "../types.ts";
+import { exclusiveRefusal } from "./agent-verbs.ts";
+import { bindInstance, type InstanceDeps } from "./instance.ts";
+import type { AgentSource } from "./plugin-agents.ts";
+
+/** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
+const TIMEOUT_MS = 20_000;
+/** As many as Linux follows. */
+const MAX_LINKS = 40;
+/** Bounds the work for one resource. */
+const MAX_PATHS = 16;
+const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
+const SECRET_FILE = /^secret:(?:file:)?(\/.+)$/;
+
+/** Checks the agents of the built-in classes. */
+export interface ScriptChecker {
+  serves(resource: PreflightCall["resource"]): boolean;
+  /** Rejects with AgentError if the agent cannot run here. */
+  preflight(
+    call: Required<PreflightCall>,
+    resolved: ResolvedParameters<string>,
+    signal: AbortSignal,
+  ): Promise<PreflightResult>;
+}
+
+/** An error means what it would mean in a start. A generic one may be the fault of the check itself. */
+function resultOfCode(code: string, text: string): PreflightResult {
+  if (code === "not-configured") return { notReady: text, cause: "local" };
+  if (code === "not-installed" || code === "privileges") return { notReady: text, cause: "file" };
+  return code === "arguments" ? { notReady: text } : { unknown: `The preflight has failed: ${text}` };
+}
+
+function resultOfError(error: unknown): PreflightResult {
+  const text = errorText(error);
+  if (error instanceof PluginError && !error.isTransient) return { notReady: text, cause: "local" };
+
+  // A denial says nothing about the start, which may not need that permission.
+  const isDenial = /\bmay not .*\bpermissions\b/.test(text);
+  return resultOfCode(
+    (error instanceof GuestFailure || isAgentError(error)) && !isDenial ? error.code : "generic",
+    text,
+  );
+}
+
+function withText(result: PreflightResult, change: (text: string) => string): PreflightResult {
+  if (result === "ready") return result;
+  return "unknown" in result ? { unknown: change(result.unknown) } : { ...result, notReady: change(result.notReady) };
+}
+
+/** Unlike realpath(3), it follows a link whose target is missing, as that on a file system that is not mounted is. */
+async function withoutLinks(path: string): Promise<string> {
+  const rest = path.split("/");
+  let resolved = "/";
+  for (let links = 0; rest.length > 0 && links < MAX_LINKS; ) {
+    const next = posix.join(resolved, rest.shift() ?? "");
+    const target = next === resolved ? undefined : await fileCall("readlink", next).catch(() => undefined);
+    if (target === undefined) resolved = next;
+    else {
+      links += 1;
+      rest.unshift(...target.split("/"));
+      if (target.startsWith("/")) resolved = "/";
+    }
+  }
+  return resolved;
+}
+
+async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): Promise<string[]> {
+  const inParameters = Object.values(parameters).flatMap((value) => value.match(ABSOLUTE_PATH) ?? []);
+  const missing = result !== "ready" && "notReady" in result && result.path !== undefined ? [result.path] : [];
+  const written = (result === "ready" ? inParameters : missing).slice(0, MAX_PATHS);
+
+  const paths = new Set(written);
+  for (const path of written) paths.add(await withoutLinks(path));
+  return [...paths];
+}
+
+export class PreflightCalls {
+  readonly #plugins: AgentSource;
+  readonly #deps: InstanceDeps;
+  readonly #scripts: ScriptChecker | undefined;
+  /** Calls that have outlived their deadline, with their agents. Several would get the agent's process restarted, under the operations in it. */
+  readonly #hung = new Map<Promise<unknown>, string>();
+
+  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptChecker) {
+    this.#plugins = plugins;
+    this.#deps = deps;
+    this.#scripts = scripts;
+  }
+
+  /** Never rejects, and resolves by the deadline or when `closing` fires. */
+  async check(call: PreflightCall, closing?: AbortSignal): Promise<PreflightFinding> {
+    const { id } = call.resource;
+    const withoutId = (text: string): string => oneLine(text.startsWith(`${id}: `) ? text.slice(id.length + 2) : text);
+    const find = async (signal: AbortSignal): Promise<PreflightFinding> => {
+      const result = withText(await this.#resultOf(call, signal), withoutId);
+      return { result, paths: await pathsOf(result, call) };
+    };
+
+    try {
+      const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
+      return await withDeadline(timeoutMs, (signal) => unlessAborted(find(signal), signal), closing);
+    } catch (error) {
+      return { result: { unknown: `The preflight has no result: ${oneLine(errorText(error))}` }, paths: [] };
+    }
+  }
+
+  /** Also waits for a sandbox that is still starting, which is not the agent's time. */
+  async #advisedTimeoutMs({ resource }: PreflightCall): Promise<number> {
+    if (!isNative(resource)) return TIMEOUT_MS;
+    const plugin = await this.#plugins.load("resource-agent", resource.type).catch(() => undefined);
+    return parseMilliseconds(plugin?.manifest.timeouts["preflight"] ?? "") || TIMEOUT_MS;
+  }
+
+  async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
+    const { resource, parameters } = call;
+    const { missing, ...resolved } = await new ResourceSecrets().resolve(resource.id, parameters);
+    if (missing !== undefined) {
+      const files = Object.values(parameters).flatMap((value) => SECRET_FILE.exec(value)?.[1] ?? []);
+      const path = files.find((file) => missing.includes(`${file} `));
+      const notReady = missing.replace(/^the/, "The");
+      return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
+    }
+
+    const checking = isNative(resource)
+      ? this.#askPlugin(call, resolved, signal)
+      : this.#askScript(call, resolved, signal);
+    return withText(await checking.catch(resultOfError), (text) => redact(text, resolved.secrets));
+  }
+
+  async #askScript(call: PreflightCall, resolved: ResolvedParameters<string>, signal: AbortSignal) {
+    if (this.#scripts?.serves(call.resource) !== true)
+      throw new AgentError("not-configured", `This node cannot run ${agentName(call.resource)}.`);
+    return await this.#scripts.preflight({ timeoutMs: TIMEOUT_MS, ...call }, resolved, signal);
+  }
+
+  async #askPlugin(
+    call: PreflightCall,
+    resolved: ResolvedParameters<string>,
+    signal: AbortSignal,
+  ): Promise<PreflightResult> {
+    const { id, type } = call.resource;
+    const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type);
+    const refusal = exclusiveRefusal(manifest, { ...call, id: 0, verb: "start", timeoutMs: 0, intervalMs: 0 })?.reason;
+    if (refusal !== undefined) return { notReady: refusal, cause: "local" };
+
+    // A denial is part of the result. As an event, it would be repeated in every round.
+    const instance = bindInstance(
+      manifest,
+      id,
+      resolved,
+      { ...this.#deps, onEvent: () => undefined },
+      {},
+      readParameters,
+    );
+    if (!manifest.functions.includes("preflight")) return { unknown: `The agent ${type} has no preflight.` };
+    if ([...this.#hung.values()].includes(type))
+      return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
+
+    const lifetime = Lifetime.until(signal);
+    const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
+    const { contextOf } = instance.caller(lifetime, performance.now() + timeoutMs);
+    const caller = { lifetime, contextOf: (attempt: Lifetime) => readOnlyContext(contextOf(attempt)) };
+    const answer = pluginProcess.call("preflight", [], 0, caller);
+    const noteHung = (): void => void this.#hung.set(answer, type);
+    signal.addEventListener("abort", noteHung, { once: true });
+
+    const invalid = {
+      unknown: `The preflight of the agent ${type} gave an invalid answer; this is a bug of the agent.`,
+    };
+    const result = await answer.then((value) => parsePreflightResult(value) ?? invalid, resultOfError);
+    signal.removeEventListener("abort", noteHung);
+    this.#hung.delete(answer);
+    return withText(result, instance.redact);
+  }
+}

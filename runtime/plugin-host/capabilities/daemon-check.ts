@@ -1,0 +1,58 @@
+// `ctx.daemon.check`: looks for what the start of a daemon needs, in the same way as the start, and starts nothing.
+
+import { dirname, resolve } from "node:path";
+import { type DaemonOptions, isAgentError, type NotReady, type PreflightResult } from "../../../sdk/mod.ts";
+import { visibleFacts } from "../../os/files/resource-files.ts";
+import { environmentFor } from "../../os/programs/environment.ts";
+import { ANYBODY_MAY_EXECUTE, findProgram } from "../../os/programs/find-program.ts";
+import { interpreterProblem } from "../../os/programs/interpreter.ts";
+import { startWith } from "../../os/programs/user.ts";
+
+function missing(path: string, notReady: string): NotReady {
+  return { notReady, cause: "file", path };
+}
+
+function privilegeProblem(program: string, options: DaemonOptions): string | undefined {
+  try {
+    startWith(options, { program, args: [] }, (variables) => variables);
+    return undefined;
+  } catch (error) {
+    if (!isAgentError(error)) throw error;
+    return error.message.replace(" was not started", " cannot be started");
+  }
+}
+
+async function checkProgram(program: string, directory: string, options: DaemonOptions): Promise<PreflightResult> {
+  const search = { program, directory, path: environmentFor({}, options.env)["PATH"] };
+  const found = await findProgram(search);
+  if (found === undefined) {
+    const notReady = `The program ${program} is not installed: install it, or correct its path.`;
+    if (program.includes("/")) return missing(resolve(directory, program), notReady);
+    // A PATH of the resource's own may lead to a shared file system.
+    return { notReady, cause: options.env?.["PATH"] === undefined ? "local" : "file" };
+  }
+
+  if ((((await visibleFacts(found))?.mode ?? 0) & ANYBODY_MAY_EXECUTE) === 0)
+    return missing(found, `The program ${found} is not executable: check its permissions.`);
+
+  const problem = await interpreterProblem(search);
+  return problem === undefined ? "ready" : { notReady: problem, cause: "file" };
+}
+
+/** What no resource can supply comes first, because that finding holds without the resource's dependencies. */
+export async function checkDaemonStart(program: string, options: DaemonOptions): Promise<PreflightResult> {
+  const problem = privilegeProblem(program, options);
+  if (problem !== undefined) return { notReady: problem, cause: "local" };
+
+  const directory = resolve("/", options.directory ?? "/");
+  const ofProgram = await checkProgram(program, directory, options);
+  if (ofProgram !== "ready") return ofProgram;
+
+  if ((await visibleFacts(directory))?.type !== "directory")
+    return missing(directory, `The working directory ${directory} does not exist.`);
+
+  const logs = dirname(resolve("/", options.logFile ?? "/"));
+  if ((await visibleFacts(logs))?.type !== "directory")
+    return missing(logs, `The directory of the log file, ${logs}, does not exist.`);
+  return "ready";
+}

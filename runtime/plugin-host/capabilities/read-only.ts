@@ -1,0 +1,36 @@
+// Restricts a `ctx` for `preflight`: it refuses every change that the host itself would make. What a program or a server does on request is the agent's duty.
+
+import { AgentError } from "../../../sdk/errors.ts";
+import type { HostContext } from "./context.ts";
+
+function refused(capability: string): () => Promise<never> {
+  return () =>
+    Promise.reject(new AgentError("generic", `A preflight must change nothing, so it cannot use ${capability}.`));
+}
+
+export function readOnlyContext(context: HostContext): HostContext {
+  const { state, daemon, attributes, record, processes, schedule, promotionScore } = context;
+  const write = refused("ctx.fs to write");
+  const writers = {
+    writeText: write,
+    writeBytes: write,
+    remove: write,
+    makeDirectory: write,
+    removeDirectory: write,
+    rename: write,
+    chmod: write,
+  };
+  const [control, set] = [refused("ctx.daemon to start, signal or stop"), refused("ctx.attributes to write")];
+
+  return {
+    ...context,
+    state: { ...state, set: refused("ctx.state.set"), remove: refused("ctx.state.remove") },
+    io: () => ({ ...context.io(), fs: { ...context.io().fs, ...writers } }),
+    ...(daemon && { daemon: { ...daemon, start: control, signal: control, stop: control } }),
+    ...(attributes && { attributes: { ...attributes, set, remove: set } }),
+    ...(record && { record: { ...record, replace: refused("ctx.record.replace") } }),
+    ...(processes && { processes: { ...processes, kill: refused("ctx.processes.kill") } }),
+    ...(schedule && { schedule: { ...schedule, recheck: refused("ctx.schedule.recheck") } }),
+    ...(promotionScore && { promotionScore: refused("ctx.promotionScore") }),
+  };
+}

@@ -1,0 +1,29 @@
+// The checks that the `preflight` of most agents needs.
+
+import type { Daemon, DaemonOptions } from "./context.ts";
+import type { FileReader } from "./files.ts";
+import type { PreflightResult } from "./preflight-result.ts";
+
+/** Runs the checks of a `preflight` in order, and returns the first result that is not "ready". */
+export async function checkAll(...checks: readonly (() => Promise<PreflightResult>)[]): Promise<PreflightResult> {
+  for (const check of checks) {
+    const result = await check();
+    if (result !== "ready") return result;
+  }
+  return "ready";
+}
+
+/** For `preflight`: whether `daemon.start` with these arguments would find its program, interpreter, user, group and directories. Starts nothing. */
+export async function checkDaemon(
+  { daemon }: { readonly daemon: Daemon },
+  program: string,
+  args: readonly string[] = [],
+  options: DaemonOptions = {},
+): Promise<PreflightResult> {
+  return (await daemon.check?.(program, args, options)) ?? { unknown: `${program} cannot be checked here.` };
+}
+
+/** For `preflight`: whether a file or directory exists. Needs `permissions.read` for it, or for a file below it. */
+export async function checkFile({ fs }: { readonly fs: FileReader }, path: string): Promise<PreflightResult> {
+  return (await fs.stat(path)) === undefined ? { notReady: `${path} does not exist.`, cause: "file", path } : "ready";
+}

@@ -1,0 +1,261 @@
+// Preflight checks by the real plugin host: those without agent code, plugins in the sandbox, bundled agents with their programs, and installed agents.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { systemServices } from "../../../../runtime/plugin-host/classes/system-services.ts";
+import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
+import { requires } from "../../../lab/requires.ts";
+import { systole } from "../../../unit/cli/fake-node.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "systole-preflight-"));
+const attributes: string[] = [];
+
+function write(name: string, text: string, mode = 0o644): string {
+  const path = join(directory, name);
+  mkdirSync(join(path, ".."), { recursive: true });
+  writeFileSync(path, text, { mode });
+  return path;
+}
+
+const plugin = (
+  name: string,
+  preflight: string,
+) => `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "${name}", summary: "Does as it is told",
+  parameters: Type.Object({ does: Type.String(), word: Secret("A secret", { default: "hush-hush" }) }),
+  permissions: { write: ["${directory}/made"], daemon: ["sleep 1"], run: ["true"], promotionScore: true },
+  async monitor() { return "stopped"; }, async start() {}, async stop() {}, ${preflight}
+});`;
+
+write("silent.ts", plugin("silent", ""));
+write(
+  "told.ts",
+  plugin(
+    "told",
+    `async preflight({ daemon, fs, params: { does, word }, promotionScore, run, state }) {
+      if (does === "write") await fs.writeText("${directory}/made", "");
+      if (does === "store") await state.set("key", "value");
+      if (does === "start") await daemon.start("sleep", ["1"]);
+      if (does === "score") await promotionScore(1);
+      if (does === "deny") await run("false");
+      if (does === "throw") throw new Error("oops");
+      if (does === "refuse") throw new AgentError("not-installed", "no login with " + word);
+      if (does === "hang") await new Promise(() => {});
+      return does === "babble" ? true : "ready";
+    }`,
+  ),
+);
+
+const host = createPluginHost({
+  nodeName: "n1",
+  stateDirectory: join(directory, "state"),
+  plugins: ["./told.ts", "./silent.ts"],
+  pluginsBase: directory,
+  agentFolders: [join(directory, "resource.d")],
+  childEnvironment: {},
+  sandbox: { requireSandbox: true },
+  cluster: { nodes: () => [], instances: () => [], attribute: () => undefined },
+  log: () => undefined,
+  onEvent: () => undefined,
+  onAttribute: (name) => attributes.push(name),
+});
+
+after(async () => {
+  await host.close({ stopDaemons: true });
+  rmSync(directory, { recursive: true, force: true });
+});
+
+function find(agent: string, parameters: Record<string, string> = {}, more = {}) {
+  const [type = "", provider = "systole"] = agent.split(":").reverse();
+  return host.preflight({ resource: { id: "r", class: "ocf", provider, type }, parameters, meta: {}, ...more });
+}
+
+/** "ready", "unknown", or the cause and the path of "not ready". */
+function summary(result): string {
+  if (result === "ready") return result;
+  return "unknown" in result ? "unknown" : [result.cause ?? "any", result.path].join(" ").trim();
+}
+
+const check = async (...args: Parameters<typeof find>) => summary((await find(...args)).result);
+
+test("the agent, the parameters and the secrets are checked without the agent's help", async () => {
+  assert.equal(await check("absent"), "local");
+  assert.equal(await check("vendor:Absent"), "local");
+  assert.equal(await check("silent", {}), "local");
+  assert.equal(await check("silent", { does: "", word: `secret:file:${directory}/key` }), `file ${directory}/key`);
+  assert.equal(await check("silent", { does: "" }), "unknown");
+});
+
+test("a preflight can change nothing", async () => {
+  assert.equal(await check("told", { does: "nothing" }), "ready");
+  for (const does of ["write", "store", "start", "score"]) assert.equal(await check("told", { does }), "unknown", does);
+
+  const states = join(directory, "state/plugins/state");
+  assert.deepEqual(
+    [existsSync(join(directory, "made")), existsSync(states) ? readdirSync(states) : [], attributes],
+    [false, [], []],
+  );
+});
+
+test("a refusal is not ready and keeps secrets, and a fault of the check is unknown", async () => {
+  const { result } = await find("told", { does: "refuse" });
+  assert.deepEqual(result, { notReady: "no login with ******", cause: "file" });
+  for (const does of ["throw", "deny", "babble"]) assert.equal(await check("told", { does }), "unknown", does);
+});
+
+test("agent run preflight exits by the result", async () => {
+  const run = async (does: string) =>
+    (
+      await systole([
+        "agent",
+        "run",
+        "preflight",
+        `${directory}/told.ts`,
+        "--state",
+        `${directory}/run`,
+        "--params",
+        `does=${does}`,
+      ])
+    ).code;
+  assert.deepEqual([await run("nothing"), await run("refuse"), await run("throw")], [0, 1, 3]);
+});
+
+test("an agent with a hung check gets no other", async () => {
+  assert.equal(await check("told", { does: "hang" }, { timeoutMs: 2_000 }), "unknown");
+  assert.equal(await check("told", { does: "nothing" }), "unknown");
+});
+
+test("process: program, interpreter, user and directories", async () => {
+  const absent = join(directory, "absent");
+  assert.equal(await check("process", { program: "sleep" }), "ready");
+  assert.equal(await check("process", { program: "no-such-program" }), "local");
+  assert.equal(await check("process", { program: absent }), `file ${absent}`);
+  assert.equal(await check("process", { program: write("plain", "") }), `file ${directory}/plain`);
+  assert.equal(await check("process", { program: write("script", `#!${absent}\n`, 0o755) }), "file");
+  assert.equal(await check("process", { program: "sleep", user: "no-such-user" }), "local");
+  assert.equal(await check("process", { program: "sleep", directory: absent }), `file ${absent}`);
+  assert.equal(await check("process", { program: "sleep", logFile: `${absent}/log` }), `file ${absent}`);
+});
+
+test("a missing file is followed through a dangling link", async () => {
+  symlinkSync("mount/bin", join(directory, "link"));
+  const { paths } = await find("process", { program: `${directory}/link/server` });
+  assert.deepEqual(paths, [`${directory}/link/server`, `${directory}/mount/bin/server`]);
+});
+
+test("ip-address and filesystem: interface and device", { skip: requires({ ip: "iproute2" }) }, async () => {
+  assert.equal(await check("ip-address", { address: "192.0.2.10", device: "absent0" }), "interface");
+
+  const mount = (device: string, more = {}) => check("filesystem", { device, directory: `${directory}/mnt`, ...more });
+  assert.equal(await mount(`${directory}/disk`), `file ${directory}/disk`);
+  assert.equal(await mount(write("disk", ""), { options: "loop" }), "ready");
+  assert.equal(await mount("//server/share", { type: "cifs" }), "unknown");
+  assert.equal(await mount("tmpfs", { type: "tmpfs", directory: "/proc" }), "file /proc");
+});
+
+async function withTakenPort(perform: (port: number) => Promise<void>): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await perform(port).finally(() => server.close());
+  return port;
+}
+
+test("nginx: configuration, included file, address and port", {
+  skip: requires({ nginx: "nginx", ss: "iproute2" }),
+}, async () => {
+  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+    (name) => `${name}_temp_path ${directory}/${name};`,
+  );
+  const site = (text: string) => {
+    const whole = `pid ${directory}/pid; error_log stderr; events {} http { access_log off; ${temporary.join(" ")} server { ${text} } }`;
+    return check("nginx", { configuration: write("nginx.conf", whole) });
+  };
+  assert.equal(await check("nginx", { configuration: `${directory}/none` }), `file ${directory}/none`);
+  assert.equal(await site("nonsense;"), "local");
+  assert.equal(await site(`include ${directory}/part;`), `file ${directory}/part`);
+  assert.equal(await site("listen 192.0.2.10:8080;"), "address");
+
+  const port = await withTakenPort(async (taken) => assert.equal(await site(`listen 127.0.0.1:${taken};`), "local"));
+  assert.equal(await site(`listen 127.0.0.1:${port};`), "ready");
+});
+
+test("haproxy: configuration, certificate, address and port", {
+  skip: requires({ haproxy: "haproxy", ss: "iproute2" }),
+}, async () => {
+  const front = (text: string) => check("haproxy", { configuration: write("haproxy.cfg", `frontend a\n  ${text}\n`) });
+  assert.equal(await front("nonsense"), "local");
+  assert.equal(await front(`bind 127.0.0.1:8080 ssl crt ${directory}/site.pem`), `file ${directory}/site.pem`);
+  assert.equal(await front("bind 192.0.2.10:8080"), "unknown");
+
+  const port = await withTakenPort(async (taken) => assert.equal(await front(`bind 127.0.0.1:${taken}`), "local"));
+  assert.equal(await front(`bind 127.0.0.1:${port}`), "ready");
+});
+
+test("redis: configuration and data directory", {
+  skip: requires("root", { "redis-server": "redis-server" }),
+}, async () => {
+  const port = `${await withTakenPort(async () => undefined)}`;
+  const redis = (configuration: string) => check("redis", { configuration, port, user: "root" });
+  assert.equal(await redis(`${directory}/none`), `file ${directory}/none`);
+  assert.equal(await redis(write("redis.conf", `dir ${directory}/data\n`)), `file ${directory}/data`);
+  assert.equal(await redis(write("redis.conf", `dir ${directory}\n`)), "ready");
+});
+
+test("postgresql: programs, directories and configuration", {
+  skip: requires("root", { "/usr/lib/postgresql/15/bin/postgres": "postgresql" }),
+}, async () => {
+  const postgresql = (more = {}) =>
+    check("postgresql", { dataDirectory: `${directory}/db`, socket: directory, user: "root", ...more });
+  assert.equal(await postgresql(), "ready");
+  assert.equal(await postgresql({ binaries: `${directory}/bin` }), `file ${directory}/bin/postgres`);
+  assert.equal(await postgresql({ dataDirectory: `${directory}/none/db` }), `file ${directory}/none`);
+
+  write("db/PG_VERSION", "15\n");
+  write("db/postgresql.conf", "nonsense = 1\n");
+  assert.equal(await postgresql(), "file");
+  write("db/postgresql.conf", "");
+  assert.equal(await postgresql(), "ready");
+});
+
+test("an OCF agent is asked with validate-all for this host, if it has that action", async () => {
+  const script = (action: string) => `#!/bin/sh
+[ "$1" = meta-data ] && exec echo '<resource-agent name="A"><parameters/><actions><action name="${action}"/></actions></resource-agent>'
+[ "$1 $OCF_CHECK_LEVEL" = "validate-all 10" ] || exit 99
+echo "ocf-exit-reason:not with $OCF_RESKEY_password" >&2
+exit $OCF_RESKEY_code
+`;
+  write("resource.d/vendor/Checks", script("validate-all"), 0o755);
+  write("resource.d/vendor/Plain", script("monitor"), 0o755);
+
+  const results = [];
+  for (const code of ["0", "1", "3", "5", "6"]) results.push(await check("vendor:Checks", { code }));
+  assert.deepEqual(results, ["ready", "any", "unknown", "file", "any"]);
+  assert.equal(await check("vendor:Plain", { code: "0" }), "unknown");
+  assert.match(JSON.stringify(await find("vendor:Checks", { code: "1", password: "hush-hush" })), /not with \*{6}/);
+});
+
+test("a unit must be loaded, and an init script executable", async () => {
+  write("init.d/present", "", 0o755);
+  const { lsb, systemd } = systemServices({
+    initScripts: `${directory}/init.d`,
+    systemctl: "systemctl",
+    runtimeDirectory: directory,
+  });
+  const ask = async (kind: typeof lsb, type: string) => {
+    const run = async () => ({ code: 0, stdout: `LoadState=${type}\n`, stderr: "" });
+    const call = { resource: { id: "r", class: "service", type }, parameters: {}, meta: {}, timeoutMs: 1_000 };
+    return summary(await kind.preflight(call, { run, redact: (text) => text }));
+  };
+  assert.deepEqual([await ask(lsb, "present"), await ask(lsb, "absent")], ["ready", "local"]);
+  assert.deepEqual(
+    [await ask(systemd, "loaded"), await ask(systemd, "not-found"), await ask(systemd, "masked")],
+    ["ready", "local", "local"],
+  );
+});

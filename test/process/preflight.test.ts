@@ -1,0 +1,60 @@
+// A standby that lacks a program says so, and is ready after the repair. Nothing else in the cluster changes for it.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { preflightOf } from "../../runtime/model/records/preflight.ts";
+import { momentNow } from "../../runtime/os/time-zone.ts";
+import { Cluster } from "../lab/cluster.ts";
+import { runCommand } from "./in-process.ts";
+
+test("standbys report a missing program, and its repair", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-preflight-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const program = join(directory, "server");
+  symlinkSync("/bin/sleep", program);
+
+  const cluster = await Cluster.create(t);
+  const [one] = cluster.nodes;
+  assert.ok(one);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const run = async (...args: readonly string[]) => assert.equal((await runCommand(cluster, one, ...args)).code, 0);
+  await run("property", "set", "stonith-enabled", "false");
+  await run(
+    "resource",
+    "create",
+    "app",
+    "process",
+    "--param",
+    `program=${program}`,
+    "--param",
+    "arguments=1000",
+    "--on",
+    "n1,n2",
+  );
+
+  const client = cluster.client(one);
+  const checked = async () => {
+    await client.call("checkup", {}, { timeoutMs: 30_000 });
+    const { element: cib } = await client.call("cib-query", {});
+    return { states: ["n1", "n2", "n3"].map((node) => preflightOf(cib, "app", node, momentNow()).state), cib };
+  };
+  const first = await checked();
+  assert.deepEqual(first.states, ["ready", "ready", "unknown"]);
+  const since = cluster.watch.events.length;
+
+  rmSync(program);
+  assert.deepEqual((await checked()).states, ["ready", "not-ready", "unknown"]);
+
+  symlinkSync("/bin/sleep", program);
+  const last = await checked();
+  assert.deepEqual(last.states, first.states);
+  assert.doesNotMatch(JSON.stringify(last.cib), /fail-count/);
+  assert.deepEqual(
+    cluster.watch.events.slice(since).filter(({ code }) => /^(transition|start|stop)/.test(code)),
+    [],
+  );
+});

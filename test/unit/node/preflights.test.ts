@@ -1,0 +1,238 @@
+// When a node runs preflight checks, and what the cluster reads of them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
+import { preflightOf } from "../../../runtime/model/records/preflight.ts";
+import { isBookkeeping } from "../../../runtime/model/records/resource-report.ts";
+import { Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
+import { nodeState, transientPairs } from "../../../runtime/services/attributes/edits.ts";
+
+const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };
+
+function primitive(id, type = "process", parameters = {}) {
+  const pairs = Object.entries(parameters).map(
+    ([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`,
+  );
+  return `<primitive id="${id}" class="ocf" provider="systole" type="${type}">
+    <instance_attributes id="${id}-i">${pairs.join("")}</instance_attributes></primitive>`;
+}
+
+function cibOf({ resources, constraints = "", properties = "", running = [] }, value) {
+  const histories = [...resources.matchAll(/<primitive id="([^"]+)"/g)].map(([, id]) => {
+    const [operation, code] = running.includes(id) ? ["start", 0] : ["monitor", 7];
+    return `<lrm_resource id="${id}"><lrm_rsc_op id="${id}_last_0" operation="${operation}" interval="0" call-id="1" op-status="0"
+      rc-code="${code}" transition-key="1:1:${code}:x"/></lrm_resource>`;
+  });
+  const pair =
+    value === null ? "" : `<nvpair id="p" name="systole-preflight" value="${value.replaceAll('"', "&quot;")}"/>`;
+  return parseXml(`<cib validate-with="pacemaker-3.9"><configuration>
+    <crm_config><cluster_property_set id="o">${properties}</cluster_property_set></crm_config>
+    <nodes><node id="1" uname="n1"/></nodes><resources>${resources}</resources><constraints>${constraints}</constraints></configuration>
+    <status><node_state id="1" uname="n1"><lrm id="1"><lrm_resources>${histories.join("")}</lrm_resources></lrm>
+    <transient_attributes id="1"><instance_attributes id="s">${pair}</instance_attributes></transient_attributes></node_state></status></cib>`);
+}
+
+/** A node in virtual time. Each check takes 10 ms, and updates are committed at once. */
+function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), featureLevel = 6) {
+  const timers = new Set<{ atMs: number; call: () => void }>();
+  const node = { checked: [], writes: [], pendingResources: [], mostAtOnce: 0 };
+  let [nowMs, atOnce, value] = [0, 0, null];
+
+  const after = (delayMs, call) => {
+    const timer = { atMs: nowMs + delayMs, call };
+    timers.add(timer);
+    return () => void timers.delete(timer);
+  };
+  const change = (changes) => {
+    host.cib = cibOf(Object.assign(cluster, changes), value);
+    preflights.changed();
+  };
+  const host = {
+    cib: cibOf(cluster, null),
+    standing: { primary: true, view: { members: [{ featureLevel: 6 }, { featureLevel }] } },
+    stopping: false,
+    attribute(_name, next) {
+      node.writes.push(next);
+      value = next;
+      // As on a node, a change of the status leaves the configuration's element alone.
+      host.cib = { ...host.cib, children: [host.cib.children[0], cibOf(cluster, value).children[1]] };
+      preflights.changed();
+    },
+    pendingAttribute: () => undefined,
+    bug: assert.ifError,
+  };
+  const plugins = {
+    secretNames: async () => new Set(["key"]),
+    async preflight({ resource: { id } }) {
+      node.checked.push(id);
+      atOnce += 1;
+      node.mostAtOnce = Math.max(node.mostAtOnce, atOnce);
+      await new Promise((resolve) => after(10, resolve));
+      atOnce -= 1;
+      return answer(id);
+    },
+  };
+  const preflights = new Preflights({
+    self: { id: 1, name: "n1" },
+    host,
+    plugins,
+    machine: node,
+    secrets: { redact: (text) => text },
+    timers: { after, nowMs: () => nowMs },
+    moment: () => MOMENT,
+  });
+
+  const pass = async (durationMs = 2_000) => {
+    const endMs = nowMs + durationMs;
+    for (;;) {
+      await nextTurn();
+      const [next] = [...timers].sort((one, other) => one.atMs - other.atMs);
+      if (next === undefined || next.atMs > endMs) break;
+      timers.delete(next);
+      nowMs = next.atMs;
+      next.call();
+    }
+    nowMs = endMs;
+  };
+  const state = (id) => preflightOf(host.cib, id, "n1", MOMENT).state;
+  return Object.assign(node, { host, preflights, change, pass, state });
+}
+
+const lacks = (cause, ...paths) => ({ result: { notReady: "Something is missing.", cause }, paths });
+
+test("only what could be placed here and does not run here is checked", async () => {
+  const node = start({
+    resources: `${["idle", "active", "banned", "ruled"].map((id) => primitive(id)).join("")}<primitive id="bmc" class="stonith" type="x"/>`,
+    constraints: `<rsc_location id="a" rsc="banned" node="n1" score="-INFINITY"/>
+      <rsc_location id="b" rsc-pattern="^ru"><rule id="r" score="-INFINITY"><expression id="e" attribute="#uname" operation="ne" value="n2"/></rule></rsc_location>`,
+    running: ["active"],
+  });
+  await node.pass();
+  assert.deepEqual(node.checked, ["idle"]);
+  assert.deepEqual(["idle", "active", "banned"].map(node.state), ["ready", "ready", "unknown"]);
+});
+
+test("rounds repeat, and write only when a result changes", async () => {
+  let [pid, isBroken] = [100, true];
+  const node = start({ resources: primitive("app") }, () => {
+    pid += 1;
+    return isBroken ? { result: { notReady: `[${pid}] bad file` }, paths: [] } : { result: "ready", paths: [] };
+  });
+  await node.pass(3.5 * ROUND_MS);
+  assert.deepEqual([node.state("app"), node.checked.length, node.writes.length], ["not-ready", 4, 1]);
+
+  isBroken = false;
+  const refreshed = node.preflights.refresh().then(() => node.state("app"));
+  await node.pass();
+  assert.deepEqual([await refreshed, node.writes.length], ["ready", 2]);
+});
+
+test("the attribute causes neither a transition nor an alert", async () => {
+  const node = start({ resources: primitive("app") });
+  await node.pass();
+  const { cib } = node.host;
+  assert.deepEqual(
+    transientPairs(cib, "1").map(({ attributes }) => isBookkeeping(attributes.name)),
+    [true],
+  );
+  assert.deepEqual(
+    withoutPassiveAttributes(nodeState(cib, "1"), cib).children.map(({ name }) => name),
+    ["lrm"],
+  );
+});
+
+test("a result ends with its definition, and tells nothing about a secret", async () => {
+  const node = start({ resources: primitive("app", "process", { program: "a", key: "one" }) });
+  await node.pass();
+  node.change({ resources: primitive("app", "process", { program: "a", key: "two" }) });
+  await node.pass();
+  assert.deepEqual([node.checked.length, node.writes.length], [2, 1]);
+
+  node.change({ resources: primitive("app", "process", { program: "b", key: "two" }) });
+  assert.equal(node.state("app"), "unknown");
+  await node.pass();
+  assert.equal(node.state("app"), "ready");
+});
+
+test("a problem is unknown only if an absent dependency could be its cause", async () => {
+  const mount = primitive("first", "filesystem", { directory: "/srv/data" });
+  const address = primitive("first", "ip-address");
+  const cases = [
+    [mount, lacks("file", "/srv/data/app"), "unknown"],
+    [mount, lacks("file", "/srv/database"), "not-ready"],
+    [mount, lacks("file"), "unknown"],
+    [mount, lacks("address"), "not-ready"],
+    [mount, { result: "ready", paths: ["/srv/data"] }, "unknown"],
+    [mount, { result: "ready", paths: ["/etc/app"] }, "ready"],
+    [address, lacks("address"), "unknown"],
+    [address, lacks(undefined), "unknown"],
+    [address, lacks("file", "/etc/app"), "not-ready"],
+    [address, lacks("interface"), "not-ready"],
+    [primitive("first", "anything"), lacks("interface"), "unknown"],
+    [primitive("first", "anything"), lacks("file", "/usr/sbin/app"), "not-ready"],
+    [primitive("first", "anything"), lacks("local"), "not-ready"],
+  ];
+  for (const [first, finding, wanted] of cases) {
+    const node = start({ resources: `<group id="g">${first}${primitive("app")}</group>` }, () => finding);
+    await node.pass();
+    assert.equal(node.state("app"), wanted, JSON.stringify([first, finding]));
+  }
+});
+
+test("dependencies count through constraints and groups, in one direction, until they run here", async () => {
+  const storage = `<group id="storage">${primitive("fs", "filesystem", { directory: "/srv" })}</group>`;
+  const node = start(
+    {
+      resources: `${primitive("before", "dummy")}${storage}${primitive("db", "dummy")}<group id="site">${primitive("app")}</group>`,
+      constraints: `<rsc_order id="a" first="before" then="storage"/><rsc_order id="b" first="storage" then="db"/>
+        <rsc_colocation id="c" rsc="site" with-rsc="db" score="INFINITY"/>`,
+    },
+    () => lacks("file", "/srv/x"),
+  );
+  await node.pass();
+  assert.deepEqual(["before", "fs", "app"].map(node.state), ["not-ready", "not-ready", "unknown"]);
+
+  node.change({ running: ["fs"] });
+  await node.pass();
+  assert.equal(node.state("app"), "not-ready");
+});
+
+test("nothing is checked in maintenance, or beside an earlier release", async () => {
+  const node = start({
+    resources: primitive("app"),
+    properties: `<nvpair id="m" name="maintenance-mode" value="true"/>`,
+  });
+  const mixed = start({ resources: primitive("app") }, undefined, 5);
+  for (const one of [node, mixed]) {
+    await one.pass(2 * ROUND_MS + 1_000);
+    assert.deepEqual([one.checked, one.writes, one.state("app")], [[], [], "unknown"]);
+  }
+
+  node.change({ properties: "" });
+  await node.pass();
+  assert.equal(node.state("app"), "ready");
+});
+
+test("checks wait for operations, and one that overlaps with a start is discarded", async () => {
+  const node = start({ resources: primitive("app") }, () => {
+    node.pendingResources = ["app"];
+    return lacks("local");
+  });
+  node.pendingResources = ["other"];
+  await node.pass();
+  assert.deepEqual(node.checked, []);
+
+  node.pendingResources = [];
+  await node.pass();
+  assert.deepEqual([node.checked, node.writes], [["app"], []]);
+});
+
+test("1,000 resources are checked two at a time, in a few small writes", async () => {
+  const node = start({ resources: Array.from({ length: 1_000 }, (_, at) => primitive(`r${at}`)).join("") });
+  await node.pass(10_000);
+  assert.deepEqual([node.checked.length, node.mostAtOnce, node.state("r999")], [1_000, 2, "ready"]);
+  assert.ok(node.writes.length <= 3 && node.writes.at(-1).length < 11_000, `${node.writes.length} writes`);
+});
