@@ -25,6 +25,7 @@ import { read, readIfReady } from "./shared/postgresql/reading.ts";
 import { forgetResumption, RESTING, rest } from "./shared/postgresql/resting.ts";
 import { hasWrittenControl } from "./shared/postgresql/server.ts";
 import { Unavailable } from "./shared/postgresql/session.ts";
+import { stopWithoutCheckpoint } from "./shared/postgresql/shutdown.ts";
 import { monitorFollower } from "./shared/postgresql/standby.ts";
 import { bringUp } from "./shared/postgresql/startup.ts";
 import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";
@@ -32,7 +33,7 @@ import { follow } from "./shared/postgresql/upstream.ts";
 import { vetoStop } from "./shared/postgresql/vetoes/stop.ts";
 import { releaseSenders, vetoSwitchover } from "./shared/postgresql/vetoes/switchover.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
-import { recordDemotionCause, takeLinkLoss } from "./shared/replication/link-loss.ts";
+import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { recordProbedPrimary } from "./shared/replication/primary.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
@@ -141,8 +142,7 @@ async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void
   if (type !== "pre" || operation !== "demote" || !demoting.some(({ node }) => node === ctx.node)) return;
 
   await ctx.state.set(SUCCESSOR, promoting[0]?.node ?? "");
-  // After a lost link, the demotion needs the result.
-  if (!(await recordDemotionCause(ctx, notification))) await releaseSenders(ctx, false);
+  await releaseSenders(ctx, await checkCutOff(ctx, notification));
 }
 
 async function demote(ctx: Ctx): Promise<void> {
@@ -151,13 +151,14 @@ async function demote(ctx: Ctx): Promise<void> {
   await checkManualPromotion(ctx);
 
   const successor = await ctx.state.get(SUCCESSOR);
-  // A server that cannot be asked may be cut off. The shutdown still sends everything to the standbys that it reaches.
-  const isCutOff = (await takeLinkLoss(ctx)) && (await releaseSenders(ctx, true).catch(ignoreUnavailable)) !== false;
   // A primary becomes a standby only by a restart.
-  await shutDown(ctx, { isUrgent: successor !== "", isCutOff });
-  await ctx.state.remove(SUCCESSOR);
+  if (await takeCutOff(ctx)) {
+    await stopWithoutCheckpoint(ctx);
+    await recordCutOff(ctx);
+  } else await shutDown(ctx, successor !== "");
 
-  await bringUp(ctx, !successor || successor === ctx.node || isCutOff);
+  await ctx.state.remove(SUCCESSOR);
+  await bringUp(ctx, !successor || successor === ctx.node);
 }
 
 async function notify(ctx: Ctx, notification: Notification): Promise<void> {
@@ -197,7 +198,7 @@ export default defineResourceAgent({
     if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
   },
   async stop(ctx) {
-    await shutDown(ctx);
+    await shutDown(ctx, false);
     await clearJob(ctx);
     await withdraw(ctx);
   },

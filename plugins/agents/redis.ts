@@ -17,7 +17,7 @@ import { launch, type Reading, read, withServer } from "./shared/redis/server.ts
 import { vetoStop } from "./shared/redis/stop-veto.ts";
 import { refuseHeldPort, stopStrayServer, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
-import { recordDemotionCause } from "./shared/replication/link-loss.ts";
+import { checkCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { recordProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
 import { NotCommitted, readRecord } from "./shared/replication/record.ts";
@@ -189,7 +189,7 @@ export default defineResourceAgent({
   },
   async notify(ctx, notification) {
     const { type, operation, promoting } = notification;
-    if (type === "pre" && operation === "demote") await recordDemotionCause(ctx, notification);
+    if (type === "pre" && operation === "demote") await checkCutOff(ctx, notification);
     await ctx.schedule.recheck(100);
     if (operation !== "promote" || !(await isAlive(ctx))) return;
     await withServer(ctx, async (redis) => {

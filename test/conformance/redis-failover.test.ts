@@ -7,9 +7,12 @@ import { PARAMS, replicating, spec, useClock } from "./redis-nodes.ts";
 
 type Nodes = Awaited<ReturnType<typeof replicating>>;
 
-/** node1 has written up to 900, and node2 has confirmed up to `confirmed`. */
-async function demote({ one, two, setPrimary }: Nodes, isLinkLost: boolean, confirmed = 500): Promise<void> {
-  Object.assign(one.redis, { offset: 900, replicas: { "192.0.2.2": confirmed } });
+const LINK_DOWN = { stdout: "192.0.2.0/24 dev eth0 linkdown" };
+
+/** node1 has written up to 900, and node2 has 500 of that. `changes`: what `ip` says of the route to node2. */
+async function demote({ one, two, route, setPrimary }: Nodes, isLinkLost: boolean, changes: object): Promise<void> {
+  Object.assign(route, changes);
+  one.redis.offset = 900;
   const demoting = [{ instance: "resource1", node: one.node }];
   const lists = { demoting, ...(isLinkLost && { cutOff: demoting }) };
   await spec.notify?.(one.context(), exampleNotification("pre", "demote", lists));
@@ -19,24 +22,25 @@ async function demote({ one, two, setPrimary }: Nodes, isLinkLost: boolean, conf
   two.redis.isStreaming = false;
 }
 
-test("a replica succeeds a primary that it cannot reach only after a lost carrier", async () => {
-  const eligibleAfter = async (isLinkLost: boolean, confirmed?: number) => {
+test("a replica succeeds a primary without its last writes only if a lost carrier has cut the route to it", async () => {
+  const eligibleAfter = async (isLinkLost: boolean, route: object) => {
     const nodes = await replicating();
-    await demote(nodes, isLinkLost, confirmed);
+    await demote(nodes, isLinkLost, route);
     return [await nodes.two.isEligible(), await nodes.one.isEligible()];
   };
 
-  assert.deepEqual(await eligibleAfter(true), [true, false]);
-  assert.deepEqual(await eligibleAfter(false), [false, true]);
-  // The link for replication works, so the record demands all writes.
-  assert.deepEqual(await eligibleAfter(true, 900), [false, true]);
+  assert.deepEqual(await eligibleAfter(true, LINK_DOWN), [true, false]);
+  assert.deepEqual(await eligibleAfter(true, { stdout: "", code: 2 }), [true, false]);
+  assert.deepEqual(await eligibleAfter(false, LINK_DOWN), [false, true]);
+  // The replica is only stalled.
+  assert.deepEqual(await eligibleAfter(true, {}), [false, true]);
 });
 
 test("a cut-off primary waits for its replicas only briefly, and once it is back they cannot displace it again", async (t) => {
   const advance = useClock(t);
   const nodes = await replicating();
   const { one, two, promote } = nodes;
-  await demote(nodes, true);
+  await demote(nodes, true, LINK_DOWN);
   assert.deepEqual([await one.isEligible(), await two.isEligible()], [false, true]);
 
   advance(11);

@@ -54,12 +54,15 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
 
   // Replication uses the same cable. Only n3 may get the address, because the next step moves it to n2.
   await cluster.sh(one, "systole constraint add db-ip never-on n2 --id not-n2");
+  // The rewind needs the last checkpoint, which is then in an earlier segment.
+  await sql("CHECKPOINT; SELECT pg_switch_wal(); UPDATE patients SET id = 1");
   cluster.networks?.cable(one.id, "service", false);
   await cluster.runs(two, "db-ip", (on) => on === "n3");
   await eventually(() => sql("UPDATE patients SET id = 1").then(() => true), "a write without the cable");
   cluster.networks?.cable(one.id, "service", true);
   await cluster.sh(one, "systole constraint remove not-n2 --yes");
   assert.equal((await promotedOn(cluster, two, 3)).name, "n3");
+  await cluster.sh(one, `! test -e ${DATA}.kept-*`);
 
   await cluster.sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
   assert.equal((await promotedOn(cluster, one, 3)).name, "n2");

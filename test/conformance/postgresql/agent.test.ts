@@ -325,11 +325,11 @@ test("before a demotion, a silent standby is disconnected, unless it is the only
     changeReading({ links });
     const demoting = [{ instance: "resource1", node: "node1" }];
     await spec.notify?.(context(), exampleNotification("pre", "demote", { demoting }));
-    return ran("application_name IN").map((line) => line.match(/node\d/g));
+    return ran("application_name IN").flatMap((line) => line.match(/node\d/g) ?? []);
   };
   for (const node of ["node2", "node3"]) addPeer(node, "running");
   assert.deepEqual(await notify({ node3: 400 }), []);
-  assert.deepEqual(await notify({ node2: 500, node3: 400 }), [["node3"]]);
+  assert.deepEqual(await notify({ node2: 500, node3: 400 }), ["node3"]);
 });
 
 test("a switchover begins with a checkpoint, but not in a preview or on a full disk", async () => {

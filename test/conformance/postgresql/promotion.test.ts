@@ -180,20 +180,27 @@ test("a demoted primary rests, unless another node is about to be promoted", asy
   ]);
 });
 
-test("after a lost carrier, the record is closed only if a standby has confirmed the last write", async () => {
-  const recordAfter = async (confirmed: number) => {
-    const { world, context, promote, stored, changeReading } = stoppedPrimary();
+test("after a lost carrier, the record stays open only if the route to the standby is down too", async () => {
+  const recordAfter = async (route: string) => {
+    const { world, answers, stops, context, promote, stored, addPeer } = stoppedPrimary();
     await promote();
-    changeReading({ links: [{ node: "node2", offset: confirmed, isAcknowledging: true }] });
+    addPeer("node2", "running");
+    answers.set("getent ahosts node2", { stdout: "192.0.2.2 STREAM node2" });
+    answers.set("ip route get fibmatch 192.0.2.2", { stdout: route });
     const cutOff = [{ instance: "resource1", node: "node1" }];
     await spec.notify?.(context(), exampleNotification("pre", "demote", { demoting: cutOff, cutOff }));
     world.server.control["Latest checkpoint location"] = "0/200";
     await spec.promotion?.demote(context());
-    return [stored().isClosed, stored().floor, stored().cutOffAtMs !== undefined];
+    return [
+      stored().isClosed,
+      stored().floor,
+      stored().cutOffAtMs !== undefined,
+      stops.findLast(({ signal }) => signal)?.signal,
+    ];
   };
 
-  assert.deepEqual(await recordAfter(500), [true, 513, false]);
-  assert.deepEqual(await recordAfter(400), [false, 376, true]);
+  assert.deepEqual(await recordAfter("192.0.2.0/24 dev eth1"), [true, 513, false, "SIGINT"]);
+  assert.deepEqual(await recordAfter("192.0.2.0/24 dev eth0 linkdown"), [false, 376, true, "SIGQUIT"]);
 });
 
 test("another database on the stopped primary's node, as after pg_upgrade, is promoted once that is accepted", async () => {

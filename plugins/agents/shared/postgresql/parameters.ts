@@ -1,6 +1,7 @@
 // Parameters and permissions of the PostgreSQL agent.
 
 import { type Context, Duration, Type } from "systole/sdk";
+import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
 
@@ -131,6 +132,7 @@ export const permissions = {
     "ln -sfT *.kept-* *.kept-*/pg_*",
     "ln -sfT * *.systole-copy/pg_*",
     "sync *",
+    ...ROUTE_COMMANDS,
   ],
   daemon: [
     "{binaries}/postgres -D {dataDirectory} -p {port} ...",

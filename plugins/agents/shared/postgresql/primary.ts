@@ -2,7 +2,6 @@
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
-import { recordCutOff } from "../replication/link-loss.ts";
 import { closeRecord, type Measurement, measure, supervise } from "../replication/primary.ts";
 import { readRecord } from "../replication/record.ts";
 import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
@@ -65,8 +64,8 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   return degraded === "" ? report : { ...report, degraded };
 }
 
-/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint, unless the primary `isCutOff`. */
-export async function shutDown(ctx: Ctx, { isUrgent = false, isCutOff = false } = {}): Promise<void> {
+/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint. */
+export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
   // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasServing = await isServing(ctx).catch(() => false);
   await stopServer(ctx, isUrgent);
@@ -74,8 +73,7 @@ export async function shutDown(ctx: Ctx, { isUrgent = false, isCutOff = false } 
     if (!wasServing || (await readRecord(ctx.record))?.primary !== ctx.node || (await isStandby(ctx))) return;
     const control = await readControl(ctx);
     const { history, offset } = control.checkpoint;
-    if (isCutOff) await recordCutOff(ctx, history);
-    else if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
+    if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
   } catch (error) {
     // The server has stopped, and a failed stop would fence the node.
     ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);

@@ -4,7 +4,7 @@ import { AgentError, pollUntil } from "systole/sdk";
 import { claimPrimary, isAccepted, SCORES } from "../replication/election.ts";
 import { recordHighWater } from "../replication/follower.ts";
 import { publish, publishGeneration } from "../replication/peers.ts";
-import { recordCaughtUp } from "../replication/primary.ts";
+import { resetCaughtUp } from "../replication/primary.ts";
 import { nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../replication/record.ts";
 import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive/backlog.ts";
 import { isStandby, readControl } from "./files.ts";
@@ -43,7 +43,7 @@ async function createSlots(ctx: Ctx, claimed: ReplicationRecord, last: Replicati
 
 async function announce(ctx: Ctx, { term, floor, inSync }: ReplicationRecord): Promise<void> {
   await clearManualPromotion(ctx);
-  await recordCaughtUp(ctx, inSync);
+  await resetCaughtUp(ctx, inSync);
   if (await isRestored(ctx)) await trustData(ctx);
   await publishGeneration(ctx, term, floor);
   await ctx.promotionScore(SCORES.primary);

@@ -32,8 +32,6 @@ const PINNED = [
 
 /** It must not outlast a monitor. */
 export const CHECKPOINT = "SET statement_timeout = '15s'; CHECKPOINT";
-/** Writes WAL even on an idle server, and waits for no standby. */
-export const SWITCH_SEGMENT = "SET synchronous_commit = local; SELECT pg_current_xact_id(), pg_switch_wal()";
 
 /**
  * - `recovering`: it accepts no client, because it starts, stops or recovers from a crash

@@ -91,6 +91,11 @@ async function shutDownFast(ctx: Ctx, isUrgent: boolean): Promise<void> {
   await Promise.all([stopping, escalate()]);
 }
 
+/** For a primary that will be rewound. A shutdown checkpoint would remove the WAL that pg_rewind needs. */
+export async function stopWithoutCheckpoint(ctx: Ctx): Promise<void> {
+  await ctx.daemon.stop(IMMEDIATE);
+}
+
 /** `isUrgent`: clients wait for the next primary, so the archiver's backlog must not delay it. */
 export async function stopServer(ctx: Ctx, isUrgent = true): Promise<void> {
   const { daemon, params, state } = ctx;

@@ -1,6 +1,7 @@
 // Parameters and permissions of the Redis agent.
 
 import { type Context, Duration, Secret, Type } from "systole/sdk";
+import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
 
@@ -72,7 +73,7 @@ export const parameters = Type.Object({
 
 export const permissions = {
   run: [
-    "getent ahosts *",
+    ...ROUTE_COMMANDS,
     "stat -c %Y *",
     "ln -T * *.kept-*",
     "tail -n 2 *",

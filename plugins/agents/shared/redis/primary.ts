@@ -3,14 +3,14 @@
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { claimPrimary, isManuallyPromoted, recordManualPromotion, SCORES } from "../replication/election.ts";
 import { recordHighWater } from "../replication/follower.ts";
-import { reachesNoReplica, recordCutOff, takeLinkLoss } from "../replication/link-loss.ts";
+import { recordCutOff, takeCutOff } from "../replication/link-loss.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
 import {
   closeRecord,
   type Measurement,
   measure,
-  recordCaughtUp,
+  resetCaughtUp,
   type Sample,
   supervise,
 } from "../replication/primary.ts";
@@ -160,7 +160,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
     return { ...(isContinuous ? verified : { ...withoutParent, inSync: [] }), database, history, floor: offset };
   });
   await mark(ctx, redis, now, { ...position, offset });
-  if (isContinuous) await recordCaughtUp(ctx, claimed.inSync);
+  await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
   await publishGeneration(ctx, claimed.term, offset);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary" });
@@ -172,7 +172,7 @@ export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Pro
   if (!isRecorded && !(await isManuallyPromoted(ctx, record)))
     // This fails without quorum, and the demotion must continue.
     await monitorPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
-  await stepDown(ctx, redis, await takeLinkLoss(ctx));
+  await stepDown(ctx, redis, await takeCutOff(ctx));
 }
 
 /** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
@@ -183,7 +183,7 @@ export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: 
 }
 
 /** Pauses writes, lets the replicas catch up, and records the final offset. */
-async function stepDown(ctx: Ctx, redis: Connection, isLinkLost = false): Promise<void> {
+async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<void> {
   const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
   await redis.call(...pause);
   const paused = await read(redis);
@@ -195,11 +195,11 @@ async function stepDown(ctx: Ctx, redis: Connection, isLinkLost = false): Promis
   const isCopy = isManual && paused.isUnwritten;
   if (isManual && !isCopy) await recordManualPromotion(ctx);
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
-  const measurement = await measurePrimary(ctx, redis, await read(redis));
+  if (!isCutOff) await measurePrimary(ctx, redis, await read(redis));
 
   await redis.call(...replicaOf(ctx, undefined));
   await recordPhase(ctx, "replica");
   await redis.call("CLIENT", "UNPAUSE");
-  if (isLinkLost && reachesNoReplica(measurement)) await recordCutOff(ctx, end.history);
+  if (isCutOff) await recordCutOff(ctx);
   else await closeRecord(ctx, end.history, end.offset);
 }

@@ -91,7 +91,9 @@ export async function reportFollower(
   const lag = primary.notice?.lags?.find(({ node }) => node === ctx.node);
   const { bytes: lagBytes = 0, ms: lagMs = 0 } = lag ?? {};
   const isMeasured = lag !== undefined || (isInSync && problem === undefined);
-  const report = { state: "running", ...(isMeasured ? { figures: { lagBytes, lagMs } } : {}) } as const;
+  // The primary cannot count the bytes of a replica that is not connected.
+  const figures = problem !== undefined && lagBytes === 0 ? { lagMs } : { lagBytes, lagMs };
+  const report = { state: "running", ...(isMeasured ? { figures } : {}) } as const;
   if (problem !== undefined) return { ...report, detail: "not replicating", degraded: problem };
   if (isInSync) return { ...report, detail: "streaming" };
   return { ...report, detail: "catching up", degraded: `It is behind ${primary.node}, and cannot take over yet.` };

@@ -1,41 +1,55 @@
 // The demotion of a primary whose virtual IP has lost its carrier. Replication may use the same cable, and then no replica can get the last writes. Closing the
 // record would leave this node as the only candidate, so the rules for a crash apply instead.
 
-import type { Notification } from "systole/sdk";
-import type { Instance } from "./peers.ts";
-import type { Measurement } from "./primary.ts";
+import type { Notification, Run } from "systole/sdk";
+import { addressOf } from "./parameters.ts";
+import { type Instance, readPeers } from "./peers.ts";
 import { updateRecord } from "./record.ts";
 
-/** State key: the announced demotion is for a lost carrier. */
-const LINK_LOST = "link-lost";
+export const ROUTE_COMMANDS = ["getent ahosts *", "ip route get fibmatch * ..."] as const;
 
-/** Called before each demotion of this node. Resolves with whether it is for a lost carrier. */
-export async function recordDemotionCause({ node, state }: Instance, { cutOff = [] }: Notification): Promise<boolean> {
-  const isLinkLost = cutOff.some((instance) => instance.node === node);
-  if (isLinkLost) await state.set(LINK_LOST, "yes");
-  else if ((await state.get(LINK_LOST)) !== undefined) await state.remove(LINK_LOST);
-  return isLinkLost;
+/** State key: no replica can be reached during the announced demotion. */
+const CUT_OFF = "cut-off";
+const LITERAL_ADDRESS = /^[\d.]+$|:/;
+/** The exit code of `ip` if the kernel has no route. */
+const NO_ROUTE = 2;
+
+type Primary = Instance & { readonly run: Run; readonly params: { readonly addresses: readonly string[] } };
+
+/** Whether this node's side of the way to that node is down. Silence would not show that: a stalled replica is silent too, and can still get all writes. */
+async function isRouteDown({ node, params, run }: Primary, peer: string): Promise<boolean> {
+  const [own, name] = [addressOf(params.addresses, node), addressOf(params.addresses, peer)];
+  const resolved = LITERAL_ADDRESS.test(name) ? name : (await run("getent", ["ahosts", name])).stdout;
+  // A network manager may have removed the address with the carrier, and left a default route that leads elsewhere.
+  const source = LITERAL_ADDRESS.test(own) ? ["from", own] : [];
+
+  const args = ["route", "get", "fibmatch", resolved.split(" ")[0] ?? "", ...source];
+  const { code, stdout } = await run("ip", args, { allowFailure: true });
+  return code === NO_ROUTE || /\blinkdown\b/.test(stdout);
 }
 
-/** Called by the demotion. The cause holds only once. */
-export async function takeLinkLoss({ state }: Instance): Promise<boolean> {
-  if ((await state.get(LINK_LOST)) === undefined) return false;
-  await state.remove(LINK_LOST);
+/** Called before each demotion of this node. Resolves with whether a lost carrier is its cause, and has cut off all replicas too. */
+export async function checkCutOff(ctx: Primary, { cutOff = [] }: Notification): Promise<boolean> {
+  await takeCutOff(ctx);
+  if (!cutOff.some(({ node }) => node === ctx.node)) return false;
+
+  // If that is not known, no write is given up.
+  for (const { node } of await readPeers(ctx)) if (!(await isRouteDown(ctx, node).catch(() => false))) return false;
+  await ctx.state.set(CUT_OFF, "yes");
   return true;
 }
 
-/** Whether no replica has received anything during a measurement. It must have begun with a write: an idle replica has nothing to confirm. */
-export function reachesNoReplica({ first, last, caughtUp }: Measurement): boolean {
-  const hasAdvanced = last.links.some(({ node, offset }) =>
-    first.links.some((link) => link.node === node && link.offset < offset),
-  );
-  return caughtUp.length === 0 && !hasAdvanced;
+/** Called by the demotion. The result of the check holds only once. */
+export async function takeCutOff({ state }: Instance): Promise<boolean> {
+  if ((await state.get(CUT_OFF)) === undefined) return false;
+  await state.remove(CUT_OFF);
+  return true;
 }
 
 /** Takes the place of `closeRecord`, after the primary's last write. */
-export async function recordCutOff(ctx: Instance, history: string): Promise<void> {
+export async function recordCutOff(ctx: Instance): Promise<void> {
   ctx.log.warn("No replica can be reached, so one may be promoted without the last writes, as after a crash.");
   await updateRecord(ctx.record, (record) =>
-    record?.primary === ctx.node && record.history === history ? { ...record, cutOffAtMs: Date.now() } : undefined,
+    record?.primary === ctx.node ? { ...record, cutOffAtMs: Date.now() } : undefined,
   ).catch((error: unknown) => ctx.log.warn(`That was not recorded: ${String(error)}`));
 }

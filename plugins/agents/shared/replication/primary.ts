@@ -67,7 +67,7 @@ export async function measure(ctx: Instance, first: Sample, sample: () => Promis
 }
 
 /** Records these replicas as caught up, and returns the time since each replica last was. */
-export async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
+async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
   const nowMs = Date.now();
   const args = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
   const times = new Map(args.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
@@ -75,6 +75,12 @@ export async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): P
   if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, [...times].map((pair) => pair.join("=")).join(" "));
   // A clock that was set back must not keep a replica in sync.
   return new Map([...times].filter(([, timeMs]) => timeMs <= nowMs).map(([node, timeMs]) => [node, nowMs - timeMs]));
+}
+
+/** Called at a promotion. The times of this node's earlier terms say nothing about the replicas now. */
+export async function resetCaughtUp(ctx: Instance, inSync: readonly string[]): Promise<void> {
+  await ctx.state.remove(CAUGHT_UP);
+  await recordCaughtUp(ctx, inSync);
 }
 
 /** Updates the followers and the floor after a measurement, with the server's current `acks`. */

@@ -8,7 +8,7 @@ import { ArchiveBacklog, type ReplicationRecord } from "../../replication/record
 import { type Control, freeBytes, listWalFiles } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
 import type { Archiver, Reading } from "../reading.ts";
-import { SEGMENTS, SWITCH_SEGMENT, sql, walFileSql } from "../session.ts";
+import { SEGMENTS, sql, walFileSql } from "../session.ts";
 import { ARCHIVE_SLOT, createSlotsSql, dropSlotsSql } from "../slots.ts";
 import { lsnOf, parseHistory, segmentsBetween, startOf } from "../wal.ts";
 import { enqueue, isHistoryFile, markArchived, readQueue } from "./queue.ts";
@@ -18,6 +18,7 @@ const BACKLOG = "archive-backlog";
 /** State key: the backlog of earlier primaries, until this one has archived it. */
 const INHERITED = "archive-inherited";
 const RECHECK_MS = 1_000;
+const SWITCH_SEGMENT = "SET synchronous_commit = local; SELECT pg_current_xact_id(), pg_switch_wal()";
 
 const Inherited = Type.Object({
   backlog: ArchiveBacklog,

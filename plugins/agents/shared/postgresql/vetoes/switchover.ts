@@ -2,7 +2,6 @@
 
 import { pollUntil, type Switchover, Type } from "systole/sdk";
 import { matches, parseJson } from "../../replication/json.ts";
-import { reachesNoReplica } from "../../replication/link-loss.ts";
 import { readPeers } from "../../replication/peers.ts";
 import { type Measurement, switchoverProblem } from "../../replication/primary.ts";
 import { currentBacklog } from "../archive/backlog.ts";
@@ -10,7 +9,7 @@ import { FULL_BELOW_BYTES, freeBytes } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
 import { measurePrimary } from "../primary.ts";
 import { type Reading, read } from "../reading.ts";
-import { CHECKPOINT, replicationLoginError, SEGMENTS, SWITCH_SEGMENT, sql } from "../session.ts";
+import { CHECKPOINT, replicationLoginError, SEGMENTS, sql } from "../session.ts";
 import { startOf } from "../wal.ts";
 
 const Holdings = Type.Object({ oldest: Type.String(), slots: Type.Array(Type.String()) });
@@ -28,28 +27,29 @@ async function checkpoint(ctx: Ctx): Promise<void> {
   );
 }
 
-/** A shutdown waits for every connected standby, even an unreachable one. That one can get the rest from the new primary. */
-async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measurement, isCutOff = false): Promise<void> {
-  const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
-  const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
-  if (silent.length === 0 || !(isCutOff || nodes.some((node) => caughtUp.includes(node)))) return;
-
-  const names = silent.map((node) => `'${node}'`).join(", ");
+/** A shutdown waits for every connected standby, even an unreachable one. */
+async function disconnect(ctx: Ctx, applications: readonly string[]): Promise<void> {
+  const names = applications.map((name) => `'${name}'`).join(", ");
   const terminate = `SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name IN (${names})`;
   // With a full socket, a sender blocks while it reports the first request to its standby.
   await pollUntil(ctx, TERMINATION, async () => (await sql(ctx, terminate)) === "");
 }
 
-/** Called just before a demotion. Resolves with whether a lost link has cut off all standbys. */
-export async function releaseSenders(ctx: Ctx, isLinkLost: boolean): Promise<boolean> {
-  if (isLinkLost) await sql(ctx, SWITCH_SEGMENT);
-  const measurement = await measurePrimary(ctx, await read(ctx));
-  const isCutOff = isLinkLost && reachesNoReplica(measurement);
+async function nodeNames({ cluster }: Ctx): Promise<string[]> {
+  return (await cluster.nodes()).map(({ name }) => name);
+}
 
-  await disconnectSilentStandbys(ctx, measurement, isCutOff);
-  // A base backup cannot outlive the shutdown, which would wait up to 10 s for its next confirmation.
-  await sql(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'pg_basebackup'");
-  return isCutOff;
+/** They can get the rest from the new primary. */
+async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measurement): Promise<void> {
+  const nodes = await nodeNames(ctx);
+  const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
+  if (silent.length > 0 && nodes.some((node) => caughtUp.includes(node))) await disconnect(ctx, silent);
+}
+
+/** Called just before a demotion. A base backup cannot outlive the shutdown, which would wait up to 10 s for its next confirmation. */
+export async function releaseSenders(ctx: Ctx, isCutOff: boolean): Promise<void> {
+  if (!isCutOff) await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
+  await disconnect(ctx, ["pg_basebackup", ...(isCutOff ? await nodeNames(ctx) : [])]);
 }
 
 /** Why the target would have too few standbys. */
