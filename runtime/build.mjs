@@ -156,6 +156,7 @@ else {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
     planner: join(ROOT, "runtime/node/planner/worker.ts"),
+    assessor: join(ROOT, "runtime/api/readiness/worker.ts"),
     spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
     "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),

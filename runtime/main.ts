@@ -9,8 +9,9 @@ import { type Access, OWNER } from "./api/access.ts";
 import { watchForBooth } from "./api/booth-access.ts";
 import { Invitations } from "./api/invitations.ts";
 import { openMetricsServer } from "./api/metrics-server.ts";
-import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
+import { type NodeApiDeps, nodeApi, statusOf } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
+import { ReadinessService } from "./api/readiness/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
@@ -307,7 +308,7 @@ function runPreflights(
   return preflights;
 }
 
-interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation"> {
+interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation" | "readiness"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
 }
@@ -318,7 +319,8 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const invitations = new Invitations(deps);
   const placements = new PlacementExplainer((text) => log.write("warn", text, { code: "planner" }));
   const formation = new ViewFormation(host, realTimers);
-  const handlers = nodeApi({ ...deps, placements, invitations, formation });
+  const readiness = new ReadinessService({ ...deps, report: async () => statusOf(deps, await deps.network.report()) });
+  const handlers = nodeApi({ ...deps, readiness, placements, invitations, formation });
   const api = await openApiServer({
     path: config.socket,
     hello,
@@ -338,6 +340,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     stopWatching();
     invitations.close();
     placements.close();
+    readiness.close();
     metrics?.close();
     await api.close();
   };

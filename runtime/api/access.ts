@@ -29,6 +29,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   why: "readOnly",
   events: "readOnly",
   fencing: "readOnly",
+  observations: "readOnly",
   links: "readOnly",
   activity: "readOnly",
   checkup: "readOnly",

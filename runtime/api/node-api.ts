@@ -53,6 +53,7 @@ import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
 import { operatorHandlers } from "./operator-actions.ts";
 import type { PlacementExplainer } from "./placement-reasons.ts";
+import type { ReadinessService } from "./readiness/service.ts";
 import { redactedFile } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
 import type { ViewFormation } from "./view-formation.ts";
@@ -67,6 +68,7 @@ export interface NodeApiDeps {
   readonly invitations: Invitations;
   readonly placements: PlacementExplainer;
   readonly formation: ViewFormation;
+  readonly readiness: ReadinessService;
 }
 
 export function nodeApi(deps: NodeApiDeps): ApiHandlers {
@@ -146,7 +148,7 @@ function readHandlers(deps: NodeApiDeps) {
   const redacted = async <Result extends object>(response: Result, caller: Caller): Promise<Result> =>
     caller.role === "change" ? response : withRedactedTexts(response, await redactorFor(caller).textRedactor(host.cib));
   const statusReport = async (network: TransportReport, caller: Caller): Promise<StatusReport> => {
-    const report = statusOf(deps, network);
+    const report = { ...statusOf(deps, network), readiness: deps.readiness.current };
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
   return {
@@ -193,8 +195,13 @@ function readHandlers(deps: NodeApiDeps) {
     },
     activity: async (_, caller) =>
       await redacted(given({ activity: await collectActivity(host.rpc, host.standing) }), caller),
-    fencing: async (_, caller) =>
-      await redacted(fencingBoard(deps.config.nodes, await collectPowers(host.rpc)), caller),
+    fencing: async (_, caller) => {
+      const powers = await collectPowers(host.rpc);
+      deps.readiness.devicesRead();
+      return await redacted(fencingBoard(config.nodes, powers), caller);
+    },
+    observations: async (_, caller) =>
+      await redacted({ observations: (await deps.readiness.observe()).map(({ observation }) => observation) }, caller),
     checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
@@ -294,7 +301,10 @@ function queryCib(cib: Element, section: "configuration" | "status" | undefined)
   return { version: versionOf(cib), element };
 }
 
-function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
+export function statusOf(
+  deps: Pick<NodeApiDeps, "host" | "plugins" | "config" | "identity" | "network">,
+  report: TransportReport,
+): StatusReport {
   const { host, plugins, config, identity } = deps;
   const { standing, transition, heldSinceMs } = host;
   const atMs = nowMs();

@@ -1,7 +1,21 @@
 // Confirmation prompts before destructive operations.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { refused, SystoleError } from "../os/errors.ts";
 import type { CliIo } from "./io.ts";
+
+const COUNTDOWN_SECONDS = 5;
+
+/** Gives the operator time to cancel. @throws SystoleError `not-confirmed` on Ctrl-C */
+export async function countDown(io: CliIo): Promise<void> {
+  const signal = io.interrupted();
+  for (let left = COUNTDOWN_SECONDS; left > 0 && !signal.aborted; left -= 1) {
+    io.err(`\rGoing ahead in ${left} s. Press Ctrl-C to cancel. `);
+    await sleep(1_000, undefined, { signal }).catch(() => undefined);
+  }
+  io.err("\n");
+  if (signal.aborted) throw refused("not-confirmed", "Cancelled. Nothing was changed.");
+}
 
 export async function askYes(io: CliIo, question: string): Promise<boolean> {
   const answer = await io.ask(`${question} (yes or no) `);

@@ -8,7 +8,7 @@ import type { Session } from "../client/session.ts";
 import { childNamed } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { SystoleError } from "../os/errors.ts";
-import { askYes } from "./confirm.ts";
+import { askYes, countDown } from "./confirm.ts";
 import { type CliIo, renderOptions } from "./io.ts";
 import { FORCE_SWITCHOVER } from "./options.ts";
 import { describeChanges } from "./render/changes.ts";
@@ -44,6 +44,10 @@ export function applyOptions(io: CliIo, { reason, yes, json, forceSwitchover }: 
   const confirm = isInteractive ? (impact: Impact) => confirmImpact(io, impact) : undefined;
   return {
     ...given({ reason, forceSwitchover, confirm }),
+    onDanger: async (dangers) => {
+      printDangers(io, dangers);
+      if (isInteractive) await countDown(io);
+    },
     // A getter, because it takes over Ctrl-C: until the wait begins, that simply ends the command.
     get signal() {
       return io.interrupted();
@@ -54,6 +58,10 @@ export function applyOptions(io: CliIo, { reason, yes, json, forceSwitchover }: 
       else io.err(`${text}\n`);
     },
   };
+}
+
+export function printDangers(io: CliIo, dangers: readonly string[]): void {
+  for (const text of dangers) io.err(`Warning: ${text}\n`);
 }
 
 async function confirmImpact(io: CliIo, { actions, interruptions }: Impact): Promise<boolean> {

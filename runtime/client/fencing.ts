@@ -4,13 +4,15 @@ import { findNode } from "../model/edits/plan.ts";
 import { orThrow, refused } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
+import type { ApplyOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
+import { departureDangers } from "./nodes/departure.ts";
 import { queryReport, type Session, sendRequest } from "./session.ts";
 
 /** The node waits for its peers a little longer than a power check takes. */
 const STATUS_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS + 15_000;
 
-export interface FenceOptions {
+export interface FenceOptions extends Pick<ApplyOptions, "onDanger"> {
   /** Called with the node's exact name before anything happens. False cancels with `not-confirmed`. */
   readonly confirmNode?: (node: string) => boolean | Promise<boolean>;
   readonly signal?: AbortSignal;
@@ -22,7 +24,7 @@ export async function fence(
   name: string,
   options: FenceOptions & { readonly action?: "off" | "reboot" | "on" } = {},
 ): Promise<string> {
-  const node = await confirmedNode(session, name, options);
+  const node = await confirmedNode(session, name, options, options.action !== "on");
   return sendRequest(session, { request: "fence", node, action: options.action ?? "off" }, options.signal);
 }
 
@@ -33,14 +35,22 @@ export function confirmationWarning(node: string): string {
 
 /** Declares that the node is powered off. If it is not, its resources will run twice. */
 export async function confirmFenced(session: Session, name: string, options: FenceOptions = {}): Promise<string> {
-  const node = await confirmedNode(session, name, options);
+  const node = await confirmedNode(session, name, options, false);
   return sendRequest(session, { request: "fence-confirm", node }, options.signal);
 }
 
-async function confirmedNode(connection: Connection, name: string, { confirmNode }: FenceOptions): Promise<string> {
+async function confirmedNode(
+  connection: Connection,
+  name: string,
+  { confirmNode, onDanger }: FenceOptions,
+  isRemoved: boolean,
+): Promise<string> {
   // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never means another node.
-  const { cib, nodes } = await queryReport(connection);
+  const report = await queryReport(connection);
+  const { cib, nodes } = report;
   const node = nodes.some((one) => one.name === name) ? name : orThrow(findNode(cib, name)).name;
+  const dangers = isRemoved ? departureDangers(report, node) : [];
+  if (dangers.length > 0) await onDanger?.(dangers);
   if (confirmNode && !(await confirmNode(node))) throw refused("not-confirmed", `Nothing was done to ${node}.`);
   return node;
 }

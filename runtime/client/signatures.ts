@@ -49,8 +49,15 @@ const update = closed({ ...definition, operations: closed({ remove: operations, 
 const deletion = options({ force: flag, stopFirst: flag });
 const force = options({ force: flag });
 const previewing = { onProgress: callback, forceSwitchover: flag };
-const applying = { ...previewing, signal, timeoutMs: Type.Number(), reason: text, confirm: callback };
-const fencing = { confirmNode: callback, signal };
+const applying = {
+  ...previewing,
+  signal,
+  timeoutMs: Type.Number(),
+  reason: text,
+  confirm: callback,
+  onDanger: callback,
+};
+const fencing = { confirmNode: callback, onDanger: callback, signal };
 const plugin = { ...applying, kind: text, approve: callback, without: texts, allowOlderNodes: flag };
 const action = closed({ node: text, timeout: text, confirm: callback, signal }, ["timeout"]);
 
@@ -102,7 +109,7 @@ export const SIGNATURES = {
       textOrUndefined,
       options({ dampeningMs: Type.Number(), signal }),
     ],
-    stop: ["options", options({ ...previewing, keepServices: flag, force: flag })],
+    stop: ["options", options({ ...previewing, onDanger: callback, keepServices: flag, force: flag })],
   },
   fencing: {
     fence: ["node, options", text, options({ ...fencing, action: Type.Enum(["off", "reboot", "on"]) })],

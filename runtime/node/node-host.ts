@@ -18,6 +18,7 @@ import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
+import type { RiskChange } from "../services/alerts/events.ts";
 import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
@@ -29,7 +30,7 @@ import { AgentLink } from "./agent-link.ts";
 import type { NodeSettings } from "./config/node-settings.ts";
 import { EventLog } from "./events/event-log.ts";
 import { NodeEvents, type NodeEventsDeps } from "./events/node-events.ts";
-import { powerReader } from "./fencing/power-check.ts";
+import { createPowerCheck } from "./fencing/power-check.ts";
 import { createPowerMonitor, type PowerMonitor } from "./fencing/power-monitor.ts";
 import { sendReset } from "./fencing/sbd-disk.ts";
 import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
@@ -43,6 +44,7 @@ import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
 import { serveActivity } from "./rpc/activity.ts";
 import { bundleFetcher } from "./rpc/bundles.ts";
+import { serveObservations } from "./rpc/observations.ts";
 import { PeerRpc } from "./rpc/peer-rpc.ts";
 import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
@@ -118,7 +120,8 @@ export class NodeHost {
     const input = (received: NodeInput) => this.#driver.input(received);
     this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#recorder, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
-    const readPowers = powerReader(deps, () => this.cib);
+    const powers = createPowerCheck(deps, machine);
+    const readPowers = () => powers.read();
     serveAll(this.rpc, {
       ...deps,
       readPowers,
@@ -130,6 +133,7 @@ export class NodeHost {
     serveActivity(this.rpc, machine);
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
     this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
+    serveObservations(this.rpc, { machine, powers, monitor: this.#powerMonitor });
     this.#unfencing = new UnfencingDevices({
       plugins: deps.plugins,
       cib: () => this.cib,
@@ -263,6 +267,10 @@ export class NodeHost {
   /** Ends without a word to the peers. For a node that none of them has admitted. */
   abandon(end: NodeEnd): void {
     this.#end(end);
+  }
+
+  announceRisk(change: RiskChange): void {
+    this.#driver.input({ type: "risk", change });
   }
 
   /** Records an event of a plugin or an operator. */

@@ -222,6 +222,9 @@ class ClusterNode implements NodeMachine {
       case "start-override":
         this.#router.post({ part: "kernel", input });
         break;
+      case "risk":
+        this.#router.post({ part: "alerts", input });
+        break;
       case "change":
         this.#change(input.request);
         break;

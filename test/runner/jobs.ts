@@ -26,7 +26,11 @@ const SHARDS = 3 * availableParallelism();
 /** The kits locate a plugin's file from its code. */
 const KITS = /^conformance\/(?!sandbox\/)/;
 /** They need threads and plugins from the sources, not from dist/. */
-const FROM_SOURCE = ["process/node/planner/planner.test.ts", "process/plugin-host/host.test.ts"];
+const FROM_SOURCE = [
+  "process/api/assessor-thread.test.ts",
+  "process/node/planner/planner.test.ts",
+  "process/plugin-host/host.test.ts",
+];
 
 const ONLINE = ["interop/package.test.ts", "interop/drbd-handlers.test.ts"];
 const REAL_DISK = ["process/os/atomic-file.test.ts"];

@@ -10,12 +10,14 @@ import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
+import { lostFencing } from "./fencing-loss.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
@@ -149,13 +151,16 @@ export class Change {
   async #commit(options: ApplyOptions, check?: (draft: Draft) => Promise<void>): Promise<Applied> {
     const { base, goal, force } = this.#spec;
     const confirm = this.#confirmer(options);
+    let isWarned = false;
     for (let attempt = 1; ; attempt += 1) {
       const draft = await this.draft();
       await check?.(draft);
       if (draft.edits.length === 0) return this.#unchanged(draft);
+      isWarned ||= await warnOfDangers(draft, options);
       await confirm?.(draft);
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
-      const cib = confirm === undefined && base === undefined ? draft.before : (await queryCib(this.#session)).cib;
+      const isFresh = confirm === undefined && base === undefined && !isWarned;
+      const cib = isFresh ? draft.before : (await queryCib(this.#session)).cib;
       const edited = cib === draft.before ? ({ ok: true, cib: draft.after } as const) : applyEdits(cib, draft.edits);
       if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
@@ -220,4 +225,11 @@ export class Change {
       },
     };
   }
+}
+
+/** True if there are any. */
+async function warnOfDangers(draft: Draft, { onDanger }: ApplyOptions): Promise<boolean> {
+  const dangers = onDanger === undefined ? [] : lostFencing(draft, momentNow()).map(({ text }) => text);
+  if (dangers.length > 0) await onDanger?.(dangers);
+  return dangers.length > 0;
 }

@@ -1,14 +1,12 @@
 // Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose their fencing.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { propertiesOf } from "../../model/cib/properties.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { runToCompletion } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { unfenceableNodes } from "../../services/fence-coverage.ts";
 import type { Reason } from "../../services/scheduler/result.ts";
 import { type Goal, type MoveGoal, namedBy } from "../wait/goal.ts";
 import { Snapshot } from "../wait/snapshot.ts";
+import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
 
 /** Further resources with the same risk are only counted. */
@@ -22,27 +20,12 @@ export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk
   const before = at(change.before);
   const after = change.after === change.before ? before : at(change.after);
   return [
-    ...lostFencing(before, after),
+    ...lostFencing(change, after.moment),
     ...(goal.kind === "moved" ? notMoved(goal, after) : []),
     ...notStopped(goal, after),
     ...notRunning(goal, before, after),
     ...notPromoted(before, after),
   ];
-}
-
-function lostFencing(before: Snapshot, after: Snapshot): Risk[] {
-  const nodes = after.status.nodes.filter(({ kind }) => kind === "member").map(({ name }) => name);
-  const isEnabled = ({ cib, moment }: Snapshot) => propertiesOf(cib, moment).fencingEnabled;
-  if (isEnabled(before) && !isEnabled(after)) {
-    const text = "Fencing will be disabled: after a failure, a service can run twice and corrupt its data.";
-    return [{ code: "fencing-lost", subjects: nodes, text }];
-  }
-  const gapsOf = ({ cib, moment }: Snapshot) => runToCompletion(unfenceableNodes(cib, moment, nodes));
-  const old = gapsOf(before);
-  const subjects = [...gapsOf(after).keys()].filter((node) => !old.has(node));
-  if (subjects.length === 0) return [];
-  const text = `No device will be able to fence ${subjects.join(", ")}. If such a node fails, its services are not recovered.`;
-  return [{ code: "fencing-lost", subjects, text }];
 }
 
 /** Where it runs when the plan is done. An assignment alone does not count: the start may be blocked. */

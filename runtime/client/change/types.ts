@@ -55,6 +55,8 @@ export interface ApplyOptions extends PreviewOptions, WaitOptions {
   readonly reason?: string;
   /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
   readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
+  /** Called before quorum or fencing is ended, with a sentence for each. It cancels by throwing. */
+  readonly onDanger?: (dangers: readonly string[]) => void | Promise<void>;
 }
 
 /** The scheduler's plan for a changed configuration. */

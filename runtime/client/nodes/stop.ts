@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import type { PreviewOptions, WaitOptions } from "../change/types.ts";
+import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
@@ -14,6 +14,7 @@ import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
+import { departureDangers } from "./departure.ts";
 import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss, stoppingNodes } from "./quorum-loss.ts";
 
@@ -21,7 +22,7 @@ import { checkQuorumLoss, stoppingNodes } from "./quorum-loss.ts";
 const ANNOUNCE_TIMEOUT_MS = 5_000;
 const WITHDRAW_PAUSE_MS = 200;
 
-export interface StopNodeOptions extends PreviewOptions {
+export interface StopNodeOptions extends PreviewOptions, Pick<ApplyOptions, "onDanger"> {
   /** The node's services keep running, unmanaged, until it is back. */
   readonly keepServices?: boolean | undefined;
   /** With `keepServices`: stop even if the other nodes lose quorum. */
@@ -41,7 +42,7 @@ export interface StoppingNode {
 /** Resolves once the node has accepted the request. */
 export async function stopNode(session: Session, options: StopNodeOptions = {}): Promise<StoppingNode> {
   const { node } = session.hello;
-  if (options.keepServices) await unmanageServices(session, options);
+  await (options.keepServices ? unmanageServices : warnOfDeparture)(session, options);
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
   const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
@@ -61,6 +62,12 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
       return awaitGoal(session, { before, after: before }, goal, waitOptions);
     },
   };
+}
+
+async function warnOfDeparture(session: Session, { onDanger }: StopNodeOptions): Promise<void> {
+  const report = onDanger && (await reportIfAvailable(session));
+  const dangers = report === undefined ? [] : departureDangers(report, session.hello.node);
+  if (dangers.length > 0) await onDanger?.(dangers);
 }
 
 async function cibIfAvailable(session: Session): Promise<Element | undefined> {

@@ -5,6 +5,7 @@ import { runTransition } from "../../compat/simulate/run-transition.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -20,12 +21,16 @@ import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import type { Durations, FenceDelay } from "./durations.ts";
 import { type FenceInput, type FenceProspect, fenceProspect } from "./fencing.ts";
 import { type Services, serviceId } from "./services.ts";
+import { type RiskyStart, type StartRisks, startRisk } from "./starts.ts";
 import type { NamedNode, Survivors } from "./survivors.ts";
 import { type Execution, layOut, type Timed } from "./timeline.ts";
 import { isOutage } from "./types.ts";
 
 /** A fence can reveal more work, as on a node in maintenance. Real failovers need no more plans than this. */
 const MAX_PLANS = 3;
+/** Each start that fails needs a further plan. A service that has failed so often counts as down. */
+const MAX_RETRIES = 8;
+const OCF_GENERIC_ERROR = 1;
 /** The operations that a node performs without quorum. */
 const WITHOUT_QUORUM: ReadonlySet<string> = new Set(["stop", "demote", "cancel", "notify"]);
 
@@ -46,7 +51,7 @@ export interface Loss {
   readonly agentEdits: readonly CibEdit[];
 }
 
-export interface Failover {
+export interface Failover extends StartRisks {
   readonly changes: readonly ServiceChange[];
   /** By service, from the last plan; only if a service stays down although the survivors can act. */
   readonly explained: ReadonlyMap<string, readonly InstanceExplanation[]>;
@@ -63,23 +68,64 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   const detection = { action: "detect", node: node.name, beginMs: 0, ...durations.detection() };
   const isLowerBound = detection.source === "none";
   let origin: Timed = { step: detection, beginMs: 0, endMs: detection.durationMs, isLowerBound };
-  if (survivors.nodes.length === 0) return { changes: serviceChanges(services, [], node.name), explained: new Map() };
+  const risks = { unready: [] as RiskyStart[], unverified: [] as RiskyStart[] };
+  const unexplained = { ...risks, explained: new Map() };
+  if (survivors.nodes.length === 0) return { ...unexplained, changes: serviceChanges(services, [], node.name) };
+
   let cib = cibAfterLoss(situation.leanCib, loss);
   const executed: Timed[] = [];
-  for (let plans = 1; ; plans += 1) {
+  for (let plans = 1, retries = 0; ; plans += 1) {
     // Explaining is expensive, and most failovers need no second plan.
     const { graph, explanation } = schedule(cib, { ...options, skipProbes: true, explain: plans > 1 });
     yield;
-    const done = layOut(graph, execution(situation, loss, graph, origin));
+    const { done, unready, unverified } = execute(situation, graph, execution(situation, loss, graph, origin));
     executed.push(...done);
+    risks.unready.push(...unready);
+    risks.unverified.push(...unverified);
     const changes = serviceChanges(services, executed, node.name);
-    if (!canRecover || !changes.some(isOutage)) return { changes, explained: new Map() };
-    const isFinal = plans === MAX_PLANS || done.every(({ step }) => step === undefined);
-    if (explanation !== undefined && isFinal) return { changes, explained: byService(services, explanation.instances) };
+    if (!canRecover || !changes.some(isOutage)) return { ...unexplained, changes };
+
+    if (unready.length > 0 && retries < MAX_RETRIES) retries += 1;
+    const isStuck = unready.length === 0 && done.every(({ step }) => step === undefined);
+    if (explanation !== undefined && (isStuck || plans === MAX_PLANS + retries))
+      return { ...risks, changes, explained: byService(services, explanation.instances) };
+
     origin = done.reduce((last, timed) => (timed.endMs > last.endMs ? timed : last), origin);
-    cib = cibAfterActions(cib, graph, done, options);
+    cib = unready.reduce(
+      (failed, start) => cibAfterFailure(situation, failed, graph, start),
+      cibAfterActions(cib, graph, done, options),
+    );
     yield;
   }
+}
+
+/** A start fails where the preflight of its node has failed. */
+function execute(
+  { report, moment, services }: Situation,
+  graph: TransitionGraph,
+  rules: Execution,
+): StartRisks & { readonly done: readonly Timed[] } {
+  const risky: RiskyStart[] = [];
+  const canRun = (action: GraphAction): boolean => {
+    if (!rules.canRun(action)) return false;
+    const risk = startRisk(report.cib, moment, services, action);
+    if (risk !== undefined) risky.push(risk);
+    return risk?.state !== "not-ready";
+  };
+
+  const done = layOut(graph, { ...rules, canRun });
+  const having = (wanted: RiskyStart["state"]) => risky.filter(({ state }) => state === wanted);
+  return { done, unready: having("not-ready"), unverified: having("unknown") };
+}
+
+/** The scheduler then applies on-fail and the fail count, as after a real failure. */
+function cibAfterFailure(situation: Situation, cib: Element, graph: TransitionGraph, start: RiskyStart): Element {
+  const { action, node } = start;
+  const synapses = graph.synapses.filter((one) => one.action === action).map((one) => ({ ...one, inputs: [] }));
+  const key = { resource: action.primitive?.id ?? "", operation: "start", intervalMs: 0 };
+  const failures = [{ ...key, node, result: OCF_GENERIC_ERROR, text: action.operationKey }];
+  const { startFailureFatal } = propertiesOf(cib, situation.moment);
+  return runTransition(cib, { ...graph, synapses }, { ...scheduleOptions(situation), failures, startFailureFatal }).cib;
 }
 
 function byService(services: Services, instances: readonly InstanceExplanation[]): Failover["explained"] {

@@ -1,6 +1,5 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
 
-import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -11,12 +10,10 @@ import { type FenceDevice, readDevices, readStoppedDevices } from "../../service
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { formatFalseOff } from "../../services/fencer/trust.ts";
 import { BMC_TYPES } from "../diagnostics/fencing-readiness.ts";
-import { type JoinedReport, membersOf, type NamedNode, type Survivors } from "./survivors.ts";
+import { membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
 
-export interface FenceInput {
-  readonly report: JoinedReport;
-  readonly moment: Moment;
+export interface FenceInput extends QuorumInput {
   /** Without it, the configuration alone is judged. */
   readonly board?: ApiResult<"fencing"> | undefined;
 }
@@ -26,6 +23,7 @@ export interface FenceProspect {
   /** The level that would succeed. */
   readonly level: readonly FenceDevice[];
   readonly warnings: readonly Finding[];
+  readonly doubts: readonly Finding[];
 }
 
 export function fenceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
@@ -59,6 +57,7 @@ export function fenceProspect(input: FenceInput, target: NamedNode, survivors: S
     outlook: { code: "ready", text: `${target.name} can be fenced by ${how}.`, devices },
     level,
     warnings: [...skipped, ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []), ...bmcWarnings(levels)],
+    doubts: (checks[at] ?? []).flatMap(({ doubt }) => doubt ?? []),
   };
 }
 
@@ -70,7 +69,7 @@ function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
 }
 
 function impossible(code: FencingCode, text: string): FenceProspect {
-  return { outlook: { code, text, devices: [] }, level: [], warnings: [] };
+  return { outlook: { code, text, devices: [] }, level: [], warnings: [], doubts: [] };
 }
 
 function withoutFencing(target: string, { needsFence, standing }: Survivors): FenceProspect {
@@ -91,16 +90,18 @@ function callersInOrder({ nodes, standing }: Survivors): string[] {
 }
 
 function checkDevice(
-  { report, board }: FenceInput,
+  { report, board, observations = [] }: FenceInput,
   device: FenceDevice,
   target: NamedNode,
   callers: readonly string[],
-): { readonly failure?: string; readonly warning?: Finding } {
+): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
   const { id } = device;
-  const doubts = report.nodes.map(({ name }) => `${formatFalseOff(id, name)}.`);
-  const distrust = doubts.find((text) => report.fencingProblems?.includes(text));
+  const falseOffs = report.nodes.map(({ name }) => `${formatFalseOff(id, name)}.`);
+  const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
+  const distrust = falseOffs.find((text) => problems.includes(text));
   if (distrust !== undefined) return { failure: distrust };
-  if (board === undefined || device.type === WATCHDOG) return {};
+  if (device.type === WATCHDOG) return {};
+  if (board === undefined) return { doubt: { code: "device-unread", text: `${id} was not read.` } };
   const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
   if (status?.machine === "other")
     return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
@@ -116,8 +117,8 @@ function checkDevice(
     return { failure: `${id} fails from ${caller}: ${problem}.` };
   }
   if (own === undefined) {
-    const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" tries again.`;
-    return { warning: { code: "device-unread", text } };
+    const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" reads it.`;
+    return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
   const names = failing.map(({ from }) => from).filter((name) => others.includes(name));
   if (names.length === 0) return {};

@@ -19,6 +19,7 @@ import { withoutIdleHistory } from "./lean-cib.ts";
 import { outageReasons } from "./reasons.ts";
 import { type Election, elect, isStalled, type Replicated, replicatedServices, scoreEdits } from "./replicas.ts";
 import { readServices, type Service } from "./services.ts";
+import { startDoubts, unreadyReason } from "./starts.ts";
 import { membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
 import { chainTo, layOut } from "./timeline.ts";
 import {
@@ -28,6 +29,7 @@ import {
   type Finding,
   isOutage,
   type NodeLoss,
+  overallVerdict,
   type WhatIfReport,
 } from "./types.ts";
 import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
@@ -43,13 +45,20 @@ interface Baseline extends Situation {
   readonly pending: ReadonlyMap<string, ServiceChange>;
   /** Unclean nodes whose fence has failed. Every start waits for them. */
   readonly unfenced: readonly string[];
+  /** The cluster is starting, stopping or fencing. */
+  readonly isBusy: boolean;
 }
 
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
-/** For one member, or else for each. */
-export function* predict(snapshot: Snapshot, only?: NamedNode): Steps<WhatIfReport> {
+const BUSY: Finding = {
+  code: "busy",
+  text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
+};
+
+/** For one member, or else for each, as long as `hasTime`. */
+export function* predict(snapshot: Snapshot, only?: NamedNode, hasTime = () => true): Steps<WhatIfReport> {
   const { report } = snapshot;
   const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
   const members = membersOf(report);
@@ -67,23 +76,26 @@ export function* predict(snapshot: Snapshot, only?: NamedNode): Steps<WhatIfRepo
     leanCib: withoutIdleHistory(report.cib, cluster),
     services,
     unfenced,
+    isBusy: graph.synapses.some(
+      ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
+    ),
     durations: new Durations(report, input.moment, snapshot.events),
     replicated: replicatedServices(report.cib, services.values(), members),
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
   const losses: NodeLoss[] = [];
-  for (const node of only === undefined ? members : [only]) losses.push(yield* predictLoss(baseline, node));
-  const isBusy = graph.synapses.some(
-    ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
-  );
+  for (const node of only === undefined ? members : [only]) {
+    if (hasTime()) losses.push(yield* predictLoss(baseline, node));
+  }
   return {
     epochMs: report.epochMs,
+    verdict: overallVerdict(losses),
     isSurvived: losses.every(({ isSurvived }) => isSurvived),
     summary: reportSummary(losses),
     losses,
     offlineNodes: report.nodes.filter((node) => !members.includes(node)).map(({ name }) => name),
     alreadyDown: [...services.values()].filter(isDown).map(({ id }) => id),
-    notes: notesOf(baseline, cluster, isBusy),
+    notes: notesOf(baseline, cluster),
   };
 }
 
@@ -92,8 +104,8 @@ function isDown({ wanted, running, promoted }: Service): boolean {
 }
 
 function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
-  const { report, moment, replicated } = baseline;
-  const survivors = survivorsOf(report, moment, node);
+  const { report, replicated } = baseline;
+  const survivors = survivorsOf(baseline, node);
   const fence = fenceProspect(baseline, node, survivors);
   const { code } = fence.outlook;
   const canAct = survivors.standing.quorate && (code === "ready" || (code === "disabled" && !survivors.needsFence));
@@ -114,15 +126,24 @@ function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
       return [{ code: "no-standby", text: "its commits wait for a synchronous replica, and none is left" }];
     if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
     if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
+    const unready = failover.unready.filter(({ service }) => service === id);
+    if (unready.length > 0) return unready.map(unreadyReason);
     const refusal = elections.get(id)?.refusal;
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
   const effects = changes.map((change) => effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []));
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
+  const isSurvived = canRecover && !effects.some(isOutage);
+  const doubts = isSurvived
+    ? [...(baseline.isBusy ? [BUSY] : []), ...survivors.doubts, ...fence.doubts, ...startDoubts(failover)]
+    : [];
+  const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
   return {
     node: node.name,
-    isSurvived: canRecover && !effects.some(isOutage),
-    summary: lossSummary(outlooks, canRecover, blockage),
+    verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
+    isSurvived,
+    doubts,
+    summary: [lossSummary(outlooks, canRecover, blockage), ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
     ...outlooks,
     ...given({ downtime: longestDowntime(changes) }),
     warnings: [
@@ -197,10 +218,8 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
     }));
 }
 
-function notesOf({ report, board }: Baseline, cluster: Cluster, isBusy: boolean): Finding[] {
-  const notes: Finding[] = [];
-  if (isBusy)
-    notes.push({ code: "busy", text: "The cluster is starting, stopping or fencing. Ask again when it is done." });
+function notesOf({ report, board, isBusy }: Baseline, cluster: Cluster): Finding[] {
+  const notes: Finding[] = isBusy ? [BUSY] : [];
   if (board === undefined && cluster.canFence)
     notes.push({
       code: "devices-unread",

@@ -27,6 +27,14 @@ export type ReplicationRecord = Type.Static<typeof recordSchema>;
 
 const replicaNoticeSchema = Type.Object({ role: Type.Literal("replica"), isUnfit: Type.Optional(Type.Literal(false)) });
 
+/** Of the node attribute in which an instance describes its copy. */
+export const NOTICE_PREFIX = "replication-";
+
+/** Whether the notice is that of a replica with usable data. A replica of release 5ee2072 publishes none. */
+export function holdsData(notice: string | undefined): boolean {
+  return notice === undefined || Check(replicaNoticeSchema, tryParseJson(notice));
+}
+
 export interface Replicated {
   readonly service: Service;
   readonly record: ReplicationRecord;
@@ -46,9 +54,7 @@ export function replicatedServices(
     if (!Check(recordSchema, record) || !service.promoted.has(record.primary)) return [];
     const hasData = ({ id, name }: NamedNode): boolean => {
       if (!service.running.has(name) || name === record.primary) return false;
-      const notice = transientAttribute(cib, `${id}`, `replication-${service.id}`);
-      // A replica of release 5ee2072 publishes no notice.
-      return notice === undefined || Check(replicaNoticeSchema, tryParseJson(notice));
+      return holdsData(transientAttribute(cib, `${id}`, `${NOTICE_PREFIX}${service.id}`));
     };
     return [{ service, record, replicas: nodes.filter(hasData).map(({ name }) => name) }];
   });

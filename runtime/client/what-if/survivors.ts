@@ -1,6 +1,6 @@
 // Computes the view and the quorum of the nodes that remain after a loss, with the kernel's own vote counting.
 
-import { coordinatorOf, type NodeId } from "../../kernel/membership/view.ts";
+import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import type { QuorumVerdict } from "../../kernel/quorum/types.ts";
 import { evaluateQuorum } from "../../kernel/quorum/votes.ts";
@@ -8,11 +8,19 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { TWO_NODE_REMEDY } from "../../model/two-nodes.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { Observation } from "../../protocol/peer/readiness.ts";
 import { quorumUnder } from "../../services/validation.ts";
-import type { QuorumOutlook } from "./types.ts";
+import type { Finding, QuorumOutlook } from "./types.ts";
 
 /** A report of a node that has joined. */
 export type JoinedReport = StatusReport & { readonly standing: QuorumState };
+
+export interface QuorumInput {
+  readonly report: JoinedReport;
+  readonly moment: Moment;
+  /** Of the members that have responded. For the others, the view of the reporting node counts. */
+  readonly observations?: readonly Observation[] | undefined;
+}
 
 export interface NamedNode {
   readonly id: NodeId;
@@ -26,31 +34,55 @@ export interface Survivors {
   /** They may start services only once the lost node is fenced, as in a two-node cluster. */
   readonly needsFence: boolean;
   readonly outlook: QuorumOutlook;
+  readonly doubts: readonly Finding[];
 }
 
 export function membersOf({ nodes, standing }: JoinedReport): NamedNode[] {
   return nodes.filter(({ id }) => standing.view.members.some((member) => member.id === id));
 }
 
-export function survivorsOf(report: JoinedReport, moment: Moment, lost: NamedNode): Survivors {
+/** `alsoGone`: members that leave as well. */
+export function survivorsOf(input: QuorumInput, lost: NamedNode, alsoGone: readonly NamedNode[] = []): Survivors {
+  const { report, moment, observations } = input;
   const before = report.standing;
-  const view = { ...before.view, members: before.view.members.filter(({ id }) => id !== lost.id) };
-  const nodes = membersOf(report).filter(({ id }) => id !== lost.id);
-  const verdict = countVotes(report, moment, view);
-  const quorate = verdict.quorate && before.quorate;
-  const isElected = before.coordinator === lost.id && nodes.length > 0;
+  const remains = (id: NodeId): boolean => id !== lost.id && alsoGone.every((gone) => gone.id !== id);
+  const members = before.view.members.filter(({ id }) => remains(id));
+  const view = { ...before.view, members: before.primary ? members.map((one) => asRunning(one, before)) : members };
+  const nodes = membersOf(report).filter(({ id }) => remains(id));
+  const isElected = !remains(before.coordinator) && nodes.length > 0;
   const coordinator = isElected ? coordinatorOf(view) : before.coordinator;
+
+  // The coordinator of the remaining nodes is the one that asks the arbiter.
+  const asker = nodes.find(({ id }) => id === coordinator)?.name;
+  const observed = observations?.find(({ node }) => node === asker);
+  const reachesArbiter = observed === undefined ? report.arbiter?.reachable : observed.reachesArbiter;
+  const verdict = countVotes(report, moment, view, report.arbiter?.votes === true && reachesArbiter !== false);
+  const isUnverified = reachesArbiter === undefined || (observed === undefined && asker !== report.node.name);
+  const doubt = { code: "arbiter-unasked", text: `It is unknown whether ${asker} reaches the arbiter.` };
+
+  const quorate = verdict.quorate && before.quorate;
   const { votes, expectedVotes } = verdict;
   return {
     nodes,
     standing: { ...before, view, coordinator, quorate, primary: quorate && verdict.primary, votes, missing: [] },
     needsFence: !verdict.primary,
     outlook: { ...describe(report, moment, verdict, nodes), votes, expectedVotes },
+    doubts: verdict.arbiter === "granted" && isUnverified ? [doubt] : [],
   };
 }
 
-function countVotes(report: JoinedReport, moment: Moment, view: QuorumState["view"]): QuorumVerdict {
-  const { standing, arbiter } = report;
+/** A view shows its members as they were before it. In the first one after a start, a quorum device would otherwise not count. */
+function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMember {
+  return { ...member, primaryNumber, seniority: member.seniority || primaryNumber };
+}
+
+function countVotes(
+  report: JoinedReport,
+  moment: Moment,
+  view: QuorumState["view"],
+  isGranted: boolean,
+): QuorumVerdict {
+  const { standing } = report;
   const settings = {
     nodes: report.nodes,
     expectedVotes: standing.expectedVotes - (view.backendVotes?.device ?? 0),
@@ -63,7 +95,6 @@ function countVotes(report: JoinedReport, moment: Moment, view: QuorumState["vie
   const config = quorumUnder(report.cib, settings, moment);
   const promised = { promisedPrimary: 1, promisedMembers: standing.view.members, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
-  const isGranted = arbiter?.votes === true && arbiter.reachable !== false;
   return evaluateQuorum(config, view, states, { register: config.arbiter ?? "", number: Number(isGranted), text: "" });
 }
 
@@ -93,6 +124,7 @@ function describe(
 
 function remedy(report: JoinedReport, arbiter: QuorumVerdict["arbiter"]): string {
   if (arbiter === "wanted") return 'The arbiter would decide, but is not available. "systole status" says why.';
+  if (report.standing.view.backendVotes?.device === 0) return "The quorum device would decide, but gives no vote.";
   const members = membersOf(report);
   const offline = report.nodes.filter((node) => node.votes > 0 && !members.includes(node));
   if (offline.length > 0) return `Start ${offline.map(({ name }) => name).join(", ")}.`;

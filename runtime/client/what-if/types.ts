@@ -1,5 +1,7 @@
 // The result of a what-if analysis, as `systole what-if --json` prints it. See docs/what-if.md.
 
+import type { Verdict } from "../../model/status/readiness-schema.ts";
+
 /** `text` is for people, and may be reworded. */
 export interface Finding<Code extends string = string> {
   readonly code: Code;
@@ -78,8 +80,12 @@ export interface Downtime extends Estimate {
 
 export interface NodeLoss {
   readonly node: string;
-  /** The other nodes can act, and every service that runs now runs afterwards. */
+  /** `survives`: the other nodes can act, and every service that runs now runs afterwards. `unknown`: see `doubts`. */
+  readonly verdict: Verdict;
+  /** Nothing is known that would prevent the recovery. It decides the exit code, so doubts do not change it. */
   readonly isSurvived: boolean;
+  /** What the recovery depends on, but could not be verified. */
+  readonly doubts: readonly Finding[];
   /** The outcome in a sentence or two. */
   readonly summary: string;
   readonly quorum: QuorumOutlook;
@@ -93,6 +99,8 @@ export interface NodeLoss {
 
 export interface WhatIfReport {
   readonly epochMs: number;
+  /** The worst of `losses`. */
+  readonly verdict: Verdict;
   /** True if every loss in `losses` is. */
   readonly isSurvived: boolean;
   readonly summary: string;
@@ -107,4 +115,10 @@ export interface WhatIfReport {
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {
   return kind === "down" || kind === "unpromoted" || kind === "stalled";
+}
+
+export function overallVerdict(losses: readonly Pick<NodeLoss, "verdict">[]): Verdict {
+  const has = (wanted: Verdict): boolean => losses.some(({ verdict }) => verdict === wanted);
+  if (has("fails")) return "fails";
+  return has("unknown") ? "unknown" : "survives";
 }

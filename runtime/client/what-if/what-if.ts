@@ -4,12 +4,14 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { runInSlices } from "../../os/concurrency.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { hasCode, orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import type { Observation } from "../../protocol/peer/readiness.ts";
 import type { Connection } from "../connection.ts";
 import { fencingStatus } from "../fencing.ts";
 import { queryReport } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { JoinedReport, NamedNode } from "./survivors.ts";
 import type { WhatIfReport } from "./types.ts";
 
@@ -31,13 +33,24 @@ export async function whatIf(connection: Connection, options: WhatIfOptions = {}
   const report = await joinedReport(connection);
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
-  const [{ predict }, events, board] = await Promise.all([
+  const [{ predict }, events, observations, board] = await Promise.all([
     // The scheduler is large.
     import("./predict.ts"),
     timedEvents(connection, report.epochMs),
+    observationsOf(connection),
     readsDevices ? fencingStatus(connection) : undefined,
   ]);
-  return runInSlices(predict({ report, events, board }, only));
+  return runInSlices(predict({ report, events, observations, board }, only));
+}
+
+/** None from a node of an earlier release. */
+async function observationsOf(connection: Connection): Promise<readonly Observation[]> {
+  try {
+    return (await connection.call("observations", {}, { timeoutMs: QUERY_TIMEOUT_MS })).observations;
+  } catch (error) {
+    if (hasCode(error, "node-too-old")) return [];
+    throw error;
+  }
 }
 
 async function joinedReport(connection: Connection): Promise<JoinedReport> {

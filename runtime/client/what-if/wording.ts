@@ -80,13 +80,15 @@ function recoverySummary(effects: readonly Effect[]): string {
   return clauses.length === 0 ? "No service is interrupted." : `${clauses.join("; ")}.`;
 }
 
-export function reportSummary(losses: readonly NodeLoss[]): string {
-  const fatal = losses.filter(({ isSurvived }) => !isSurvived).map(({ node }) => node);
+export function reportSummary(losses: readonly Pick<NodeLoss, "node" | "verdict">[]): string {
+  const nodesWith = (wanted: NodeLoss["verdict"]) =>
+    losses.filter(({ verdict }) => verdict === wanted).map(({ node }) => node);
+  const [fatal, doubtful] = [nodesWith("fails"), nodesWith("unknown")];
   const [first, second] = losses;
-  if (fatal.length === 0)
-    return `The cluster survives the loss of ${second === undefined ? first?.node : "any one node"}.`;
   if (second !== undefined && fatal.length === losses.length) return "The cluster cannot afford to lose any node.";
-  return `The cluster does not survive the loss of ${anyOf(fatal)}.`;
+  if (fatal.length > 0) return `The cluster does not survive the loss of ${anyOf(fatal)}.`;
+  if (doubtful.length > 0) return `It is unknown whether the cluster survives the loss of ${anyOf(doubtful)}.`;
+  return `The cluster survives the loss of ${second === undefined ? first?.node : "any one node"}.`;
 }
 
 function anyOf(nodes: readonly string[]): string {

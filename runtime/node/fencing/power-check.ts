@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
@@ -24,6 +25,15 @@ export interface PowerCheckDeps {
   readonly nodes: () => readonly string[];
   readonly cib: () => Element;
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
+  /** Undefined for a node that is no member. */
+  readonly incarnationOf?: (node: string) => number | undefined;
+}
+
+interface Target {
+  readonly node: string;
+  readonly device: FenceDevice;
+  /** A reading holds as long as this stays the same. */
+  readonly key: string;
 }
 
 export class PowerCheck {
@@ -31,6 +41,8 @@ export class PowerCheck {
   #pending: Promise<readonly PowerReading[]> | undefined;
   /** Negative, so that the ids cannot collide with the fencer's. */
   #lastCall = 0;
+  /** By the key of the target. */
+  #latest = new Map<string, PowerReading>();
 
   constructor(options: PowerCheckDeps) {
     this.#options = options;
@@ -44,24 +56,44 @@ export class PowerCheck {
     return this.#pending;
   }
 
-  /** Sequential, and each node starts with its successor, because a BMC allows few sessions. */
+  /** The last readings, except those of a device that was changed since, or of a node that has left or restarted. */
+  get latest(): { readonly readings: readonly PowerReading[]; readonly isComplete: boolean } {
+    const targets = this.#targets();
+    const readings = targets.flatMap(({ key }) => this.#latest.get(key) ?? []);
+    return { readings, isComplete: readings.length === targets.length };
+  }
+
+  /** Sequential, because a BMC allows few sessions. */
   async #readAll(): Promise<PowerReading[]> {
-    const { self, cib } = this.#options;
-    const nodes = this.#options.nodes();
-    const own = nodes.indexOf(self);
-    const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
     const untilMs = runClock.nowMs() + POWER_CHECK_TIMEOUT_MS;
     const readings: PowerReading[] = [];
-    for (const node of others) {
+    const latest = new Map<string, PowerReading>();
+    for (const { node, device, key } of this.#targets()) {
+      const reading = await this.#readOne(device, node, untilMs - runClock.nowMs());
+      readings.push(reading);
+      latest.set(key, reading.problem === NO_TIME ? (this.#latest.get(key) ?? reading) : reading);
+    }
+    this.#latest = latest;
+    return readings;
+  }
+
+  /** Each node starts with its successor, so that they do not all ask one BMC at once. */
+  #targets(): Target[] {
+    const { self, cib, incarnationOf } = this.#options;
+    const nodes = this.#options.nodes();
+    const own = nodes.indexOf(self);
+    return [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))].flatMap((node) => {
       const isUsable = (device: FenceDevice) =>
         canFence(deviceOn(device, self), node) && !device.bannedFrom.includes(self);
       const devices = levelsFor(cib(), node, isUsable, momentNow()).flatMap((level) =>
         level.map(({ device }) => device),
       );
-      for (const device of new Set(devices))
-        readings.push(await this.#readOne(deviceOn(device, self), node, untilMs - runClock.nowMs()));
-    }
-    return readings;
+      return [...new Set(devices)].map((configured) => {
+        const device = deviceOn(configured, self);
+        const setup = [device.id, device.type, device.parameters, targetName(device, node)];
+        return { node, device, key: JSON.stringify([node, incarnationOf?.(node), setup]) };
+      });
+    });
   }
 
   async #readOne(device: FenceDevice, node: string, leftMs: number): Promise<PowerReading> {
@@ -103,20 +135,23 @@ export class PowerCheck {
   }
 }
 
-export function powerReader(
+export function createPowerCheck(
   deps: {
     readonly self: NodeId;
     readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
     readonly plugins: Pick<PluginHost, "call">;
   },
-  cib: () => Element,
-): () => Promise<readonly PowerReading[]> {
+  cluster: { readonly cib: Element; readonly standing: QuorumState | undefined },
+): PowerCheck {
   const { self, nodes, plugins } = deps;
-  const check = new PowerCheck({
+  return new PowerCheck({
     self: nodes.find(({ id }) => id === self)?.name ?? "",
     nodes: () => nodes.map(({ name }) => name),
-    cib,
+    cib: () => cluster.cib,
     call: (call) => plugins.call("fence-device", call),
+    incarnationOf: (node) => {
+      const wanted = nodes.find(({ name }) => name === node)?.id;
+      return cluster.standing?.view.members.find(({ id }) => id === wanted)?.incarnation;
+    },
   });
-  return () => check.read();
 }

@@ -47,6 +47,8 @@ export class PowerMonitor {
   #isStopped = false;
   /** False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every reading. */
   #mayReadEarly = false;
+  /** The next check is a whole interval after the last. */
+  #isResting = false;
 
   constructor(options: PowerMonitorDeps) {
     this.#options = options;
@@ -78,6 +80,13 @@ export class PowerMonitor {
     this.#scheduleCheck(0);
   }
 
+  /** A device or a member is new since the last check. */
+  checkSoon(): void {
+    if (!this.#isResting) return;
+    this.#cancel();
+    this.#scheduleCheck(FIRST_CHECK_MS);
+  }
+
   /** A running check finishes on its own. */
   stop(): void {
     this.#isStopped = true;
@@ -86,7 +95,9 @@ export class PowerMonitor {
 
   #scheduleCheck(delayMs: number): void {
     if (this.#isStopped) return;
+    this.#isResting = delayMs === CHECK_INTERVAL_MS;
     this.#cancel = this.#options.timers.after(delayMs, () => {
+      this.#isResting = false;
       this.#mayReadEarly = false;
       const checked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
       void checked.then((readings) => {

@@ -17,6 +17,16 @@ export function serveHealthCheck(
   });
 }
 
+/** How far the clock of a peer is ahead. The offset lies between two bounds; this is the value nearest to 0. */
+export function clockOffsetMs(
+  sentMs: number,
+  peer: { readonly heardEpochMs: number; readonly saidEpochMs: number },
+  receivedMs: number,
+): number {
+  const [atLeast, atMost] = [peer.saidEpochMs - receivedMs, peer.heardEpochMs - sentMs];
+  return atLeast > 0 ? atLeast : Math.min(0, atMost);
+}
+
 /** Sorted by node id. See `checkupSchema` for the members. */
 export function collectHealthChecks(rpc: PeerRpc, clock = epochMs) {
   return Promise.all(
@@ -24,9 +34,7 @@ export function collectHealthChecks(rpc: PeerRpc, clock = epochMs) {
       const sentMs = clock();
       const result = await rpc.call(from, "checkup", {});
       if (result === undefined) return { from };
-      // The offset lies between these bounds. Report the value nearest to 0.
-      const [atLeast, atMost] = [result.saidEpochMs - clock(), result.heardEpochMs - sentMs];
-      const clockAheadMs = from === rpc.self ? 0 : atLeast > 0 ? atLeast : Math.min(0, atMost);
+      const clockAheadMs = from === rpc.self ? 0 : clockOffsetMs(sentMs, result, clock());
       return { from, answer: { version: result.version, findings: result.findings, clockAheadMs } };
     }),
   );

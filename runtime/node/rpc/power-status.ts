@@ -4,6 +4,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import type { RpcResult } from "../../protocol/peer/rpc.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
 /** The readings of one member. */
@@ -16,24 +17,29 @@ export interface PowerView {
 }
 
 export function servePowers(rpc: PeerRpc, self: MachineIdentity, read: () => Promise<readonly PowerReading[]>): void {
-  rpc.serve("powers", async () => {
-    const all = await read();
-    return {
-      self,
-      known: all.flatMap(({ node, device, machine }) => (machine === undefined ? [] : [{ node, device, machine }])),
-      readings: all.map(({ machine: _machine, ...reading }) => reading),
-    };
-  });
+  rpc.serve("powers", async () => powersMessage(self, await read()));
+}
+
+export function powersMessage(self: MachineIdentity, all: readonly PowerReading[]): RpcResult<"powers"> {
+  return {
+    self,
+    known: all.flatMap(({ node, device, machine }) => (machine === undefined ? [] : [{ node, device, machine }])),
+    readings: all.map(({ machine: _machine, ...reading }) => reading),
+  };
 }
 
 /** Sorted by node id. */
 export async function collectPowers(rpc: PeerRpc): Promise<PowerView[]> {
-  return (await rpc.callAll("powers", {})).map(({ from, result }) => ({
+  return (await rpc.callAll("powers", {})).map(({ from, result }) => powerViewOf(from, result));
+}
+
+export function powerViewOf(from: NodeId, message: RpcResult<"powers"> | undefined): PowerView {
+  return {
     from,
-    readings: result?.readings.map((reading) => {
-      const known = result.known?.find(({ node, device }) => node === reading.node && device === reading.device);
+    readings: message?.readings.map((reading) => {
+      const known = message.known?.find(({ node, device }) => node === reading.node && device === reading.device);
       return { ...reading, ...given({ machine: known?.machine }) };
     }),
-    self: result?.self ?? {},
-  }));
+    self: message?.self ?? {},
+  };
 }

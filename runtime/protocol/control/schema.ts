@@ -31,6 +31,7 @@ import {
 } from "../peer/kernel.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
+import { observationSchema } from "../peer/readiness.ts";
 import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
 import type { Immutable } from "../peer/type-equality.ts";
 import { alertTestResultSchema } from "./alert-test.ts";
@@ -271,6 +272,8 @@ export const API = {
   },
   /** Has every member read every node's power state through every fence device. Never switches power. */
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
+  /** Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out those that are silent or too old. */
+  observations: { params: empty, result: Type.Object({ observations: Type.Array(observationSchema) }, closed) },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
   /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an earlier release. */

@@ -16,6 +16,7 @@ import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
+import { ownObservationSchema, publicationSchema } from "./readiness.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
 import type { Immutable } from "./type-equality.ts";
@@ -100,6 +101,23 @@ const METHODS = {
     timeoutMs: 10_000,
     isDiagnostic: true,
   },
+  /** Tells what the peer knows for the readiness assessment, with its latest power readings. Needs feature level 6. */
+  observation: {
+    params: {},
+    result: {
+      ...ownObservationSchema.properties,
+      readings: powerReadingsSchema,
+      self: Type.Optional(machineSchema),
+      known: Type.Optional(knownMachinesSchema),
+      saidEpochMs: epochMs,
+    },
+    timeoutMs: 2_000,
+    isDiagnostic: true,
+  },
+  /** Delivers the readiness assessment. Needs feature level 6. */
+  readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
+  /** Asks the node that assesses readiness to poll the members now. Needs feature level 6. */
+  reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Collects the node report: some megabytes from the disk or the journal. */
   account: { params: {}, result: { files: nodeReportSchema }, timeoutMs: 30_000, isDiagnostic: true },
 } satisfies Record<string, MethodSpec>;

@@ -90,7 +90,7 @@ test("a configuration without the meta attribute is applied, with a warning", as
   const stdin = formatXml(cibWith(clone(primitive("redis", parameters), { promotable: "true" })));
   for (const command of ["cib verify -", "cib apply - --yes"]) {
     const { code, out, err } = await node.run(command, { stdin });
-    assert.deepEqual([code, err], [0, ""]);
+    assert.equal(code, 0, err);
     assert.match(out, /--meta notify=true/);
   }
 });

@@ -126,7 +126,7 @@ export interface RunOptions {
   /** Called with each output; may abort as Ctrl-C does. */
   readonly onOut?: (text: string, interrupt: () => void) => void;
   /** Called with all error output and prompts so far. */
-  readonly onErr?: (text: string) => void;
+  readonly onErr?: (text: string, interrupt: () => void) => void;
 }
 
 /** Runs a command line in this process. */
@@ -141,7 +141,7 @@ export async function systole(words: readonly string[], options: RunOptions = {}
     },
     err(text) {
       err += text;
-      options.onErr?.(err);
+      options.onErr?.(err, () => interrupt.abort());
     },
     env: { LANG: "C.UTF-8", ...options.env },
     outIsTerminal: options.terminal ?? false,
@@ -326,6 +326,7 @@ export class FakeNode {
       activity: () => ({}),
       "web-tokens": () => ({ ...webTokens(this.cib), hasQuorum: true }),
       why: () => ({ placements: [] }),
+      observations: () => ({ observations: [] }),
       links: () => ({ transport: "udp", nodes: [] }),
       checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),

@@ -13,7 +13,7 @@ import { refused } from "../../../os/errors.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
-import { applyOptions } from "../../run-change.ts";
+import { applyOptions, printDangers } from "../../run-change.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 const MACHINES = {
@@ -33,8 +33,10 @@ export async function runFence(io: CliIo, options: FenceFlags, name: string): Pr
     if (!yes) await askForName(io, "the node's name", node, `${node} ${effect}.`, `${node} was not fenced`);
     return true;
   };
+  // The prompt for the name takes the place of a countdown.
+  const onDanger = (dangers: readonly string[]): void => printDangers(io, dangers);
   const summary = await withClient(io, options, (session) =>
-    fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode })),
+    fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode, onDanger })),
   );
   printResult(io, options, { summary }, summary);
 }

@@ -11,6 +11,7 @@ import {
   standby,
 } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
+import { given } from "../../../kernel/objects.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
@@ -43,7 +44,7 @@ export interface StopNodeFlags extends ChangeOptions {
 
 export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
   const { keepServices, force } = flags;
-  const options = Object.assign(applyOptions(io, flags), { keepServices, force });
+  const options = Object.assign(applyOptions(io, { ...flags, ...given({ yes: force }) }), { keepServices, force });
   await withClient(io, flags, async (session) => {
     const { node, leftRunning: kept, announced, settled } = await withVetoHint(flags, stopNode(session, options));
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;

@@ -20,6 +20,12 @@ export interface WhatIfFlags extends SessionOptions {
 
 const SOURCES = { recorded: "recorded", configured: "configured", none: "nothing is recorded" } as const;
 
+const VERDICTS = {
+  survives: { word: "survived", tone: "good" },
+  fails: { word: "NOT SURVIVED", tone: "bad" },
+  unknown: { word: "unknown", tone: "warn" },
+} as const;
+
 export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | undefined): Promise<void> {
   const report = await withClient(io, flags, (session) => whatIf(session, { node, readDevices: flags.devices }));
   if (flags.json) io.out(`${JSON.stringify({ ok: report.isSurvived, ...report })}\n`);
@@ -37,7 +43,7 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
     ...(isDetailed ? [] : ['"systole what-if NODE" shows the details.']),
   ];
   const sections = [
-    wrap(report.summary, "", screen, report.isSurvived ? "good" : "bad"),
+    wrap(report.summary, "", screen, VERDICTS[report.verdict].tone),
     ...(isDetailed ? losses.flatMap((loss) => detailSections(loss, screen)) : [overviewLines(losses, screen)]),
     remarks.flatMap((text) => wrap(text, "", screen)),
   ];
@@ -45,21 +51,22 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
 }
 
 function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {
-  const rows = losses.map(({ node, isSurvived, downtime }) => [
+  const rows = losses.map(({ node, verdict, isSurvived, downtime }) => [
     span(node, "bold"),
-    isSurvived ? span("survived", "good") : span("NOT SURVIVED", "bad"),
+    span(VERDICTS[verdict].word, VERDICTS[verdict].tone),
     span(isSurvived && downtime !== undefined ? `downtime: ${downtime.text}` : ""),
   ]);
   const heads = columns(rows, "  ", screen);
   return losses.flatMap(({ summary }, at) => [heads[at] ?? "", ...wrap(summary, "  ", screen)]);
 }
 
-function detailSections({ quorum, fencing, effects, downtime }: NodeLoss, screen: RenderOptions): string[][] {
+function detailSections({ quorum, fencing, effects, downtime, doubts }: NodeLoss, screen: RenderOptions): string[][] {
   const heading = (text: string): string => line([span(text, "bold")], screen);
   const services = effects.length === 0 ? ["  No service is affected."] : effectLines(effects, screen);
   return [
     [heading("Quorum and fencing"), ...wrap(quorum.text, "  ", screen), ...wrap(fencing.text, "  ", screen)],
     [heading("Services"), ...services],
+    doubts.length === 0 ? [] : [heading("Not verified"), ...doubts.flatMap(({ text }) => wrap(text, "  ", screen))],
     downtime === undefined
       ? []
       : [heading(`Longest downtime: ${downtime.text} (${downtime.resource})`), ...stepLines(downtime, screen)],

@@ -30,8 +30,15 @@ const FENCING: Readonly<Record<NodeLoss["fencing"]["code"], string>> = {
   watchdog: "watchdog is not usable",
 };
 
+export const VERDICTS: Readonly<Record<NodeLoss["verdict"], { word: string; tone: "good" | "warn" | "bad" }>> = {
+  survives: { word: "Survived", tone: "good" },
+  fails: { word: "Not survived", tone: "bad" },
+  unknown: { word: "Unknown", tone: "warn" },
+};
+
 export function Verdict({ loss }: { loss: NodeLoss }) {
-  return loss.isSurvived ? <Badge tone="good">Survived</Badge> : <Badge tone="bad">Not survived</Badge>;
+  const { word, tone } = VERDICTS[loss.verdict];
+  return <Badge tone={tone}>{word}</Badge>;
 }
 
 interface Check {
@@ -41,7 +48,7 @@ interface Check {
   readonly text: string;
 }
 
-function checksOf({ quorum, fencing, effects, summary, isSurvived }: NodeLoss): Check[] {
+function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: NodeLoss): Check[] {
   const outages = effects.filter(({ kind }) => KINDS[kind].tone === "bad").length;
   const recovered = effects.filter(({ kind }) => kind !== "reduced").length - outages;
   const isKept = quorum.code === "kept";
@@ -66,7 +73,7 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived }: NodeLoss): 
     },
     {
       name: "Services",
-      tone: outages > 0 ? "bad" : isSurvived ? "good" : "warn",
+      tone: outages > 0 ? "bad" : verdict === "survives" ? "good" : "warn",
       brief: outages > 0 ? `${thousands(outages)} down${recovered > 0 ? `, ${services}` : ""}` : services,
       text: summary,
     },

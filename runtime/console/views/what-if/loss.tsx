@@ -7,7 +7,7 @@ import { duration } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Effects } from "./effects.tsx";
-import { Checks, Findings } from "./labels.tsx";
+import { Checks, Findings, VERDICTS } from "./labels.tsx";
 
 const STEPS_PAGE_SIZE = 12;
 
@@ -15,19 +15,20 @@ export function LossDetails({ report, loss }: { report: WhatIfReport; loss: Node
   return (
     <>
       <nav class="row" aria-label="The node that fails">
-        {report.losses.map(({ node, isSurvived }) => (
+        {report.losses.map(({ node, verdict }) => (
           <a
             key={node}
-            class={`button small whatif-choice tone-${isSurvived ? "good" : "bad"}`}
+            class={`button small whatif-choice tone-${VERDICTS[verdict].tone}`}
             href={href("what-if", node)}
             aria-current={node === loss.node ? "page" : undefined}
           >
-            <Icon name={isSurvived ? "good" : "bad"} />
+            <Icon name={VERDICTS[verdict].tone} />
             {node}
-            <span class="visually-hidden">{isSurvived ? ", survived" : ", not survived"}</span>
+            <span class="visually-hidden">, {VERDICTS[verdict].word.toLowerCase()}</span>
           </a>
         ))}
       </nav>
+      <Findings tone="warn" title="Not verified" of={loss.doubts} />
       <Findings tone="warn" title="Risks" of={loss.warnings} />
       <Card title="Outcome">
         <Checks loss={loss} inFull />

@@ -7,19 +7,19 @@ import { NodeLink, ResourceLink } from "../../ui/controls.tsx";
 import { Card, Facts } from "../../ui/layout.tsx";
 import { Callout } from "../../ui/status.tsx";
 import { type EffectRow, Effects } from "./effects.tsx";
-import { Checks, Findings, KINDS, Verdict } from "./labels.tsx";
+import { Checks, Findings, KINDS, VERDICTS, Verdict } from "./labels.tsx";
 
 const MAX_LINKS = 12;
 
 export function Losses({ report }: { report: WhatIfReport }) {
-  const { losses, isSurvived, summary } = report;
+  const { losses, verdict, summary } = report;
   const longestMs = Math.max(1, ...losses.map((loss) => (loss.isSurvived && loss.downtime?.durationMs) || 0));
   const sorted = losses.toSorted((one, other) => Number(one.isSurvived) - Number(other.isSurvived));
   const interruptions = useMemo(() => worstFirst(losses), [losses]);
   return (
     <>
       <div class="whatif-verdict">
-        <Callout tone={isSurvived ? "good" : "bad"} title={summary} />
+        <Callout tone={VERDICTS[verdict].tone} title={summary} />
       </div>
       <Findings tone="warn" title="Risks" of={losses.flatMap(({ warnings }) => warnings)} />
       <div class="whatif-cards">

@@ -82,7 +82,7 @@ function basisOf({ version, quorum, nodes, resources, failures }: ClusterStatus)
   ];
   const states = nodes.map(({ state, attributes }) => [
     state,
-    Object.entries(attributes).filter(([, value]) => !value.startsWith("{")),
+    Object.entries(attributes).filter(([name, value]) => name === "systole-preflight" || !value.startsWith("{")),
   ]);
   const { quorate, votes, arbiter } = quorum;
   const configuration = [version.adminEpoch, version.epoch];

@@ -4,10 +4,21 @@ import assert from "node:assert/strict";
 import { predict, type Snapshot } from "../../../../runtime/client/what-if/predict.ts";
 import type { JoinedReport } from "../../../../runtime/client/what-if/survivors.ts";
 import type { NodeLoss } from "../../../../runtime/client/what-if/types.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibPath } from "../../../../runtime/kernel/messages.ts";
+import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
+import { momentAt } from "../../../../runtime/model/cib/moment.ts";
+import {
+  definitionOn,
+  PREFLIGHT_ATTRIBUTE,
+  type Preflight,
+  preflightText,
+  primitivesById,
+} from "../../../../runtime/model/records/preflight.ts";
 import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
+import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
 import { Cluster, EPOCH_MS } from "../../services/cluster.ts";
 
 export const SETTLE_MS = 30_000;
@@ -126,6 +137,26 @@ export function snapshotOf(cluster: Cluster, changes: Partial<JoinedReport> = {}
     ...changes,
   };
   return { report, events: cluster.events };
+}
+
+/** With all that the members report: "power" reads each node as on, and every preflight is ready, except on the nodes of `preflights`. */
+export function observedSnapshot(cluster: Cluster, preflights: Readonly<Record<string, Preflight>> = {}): Snapshot {
+  const { report, events } = snapshotOf(cluster);
+  const moment = momentAt(report.epochMs);
+  const primitives = [...primitivesById(configurationAt(report.cib, moment)).values()];
+  const edits = report.nodes.flatMap(({ id, name }) => {
+    const result = preflights[name] ?? { state: "ready" };
+    const services = primitives.filter(({ config }) => config.attributes["class"] !== "stonith");
+    const results = services.map((one) => [definitionOn(report.cib, one, name, moment), result] as const);
+    return attributeEdit(report.cib, `${id}`, PREFLIGHT_ATTRIBUTE, preflightText(results, new Set())) ?? [];
+  });
+  const edited = applyEdits(report.cib, edits);
+  assert.ok(edited.ok);
+
+  const readers = report.nodes.map(({ name }) => name);
+  const readings = readers.map((from) => ({ from, power: "on" as const, tookMs: 1 }));
+  const nodes = readers.map((name) => ({ name, devices: [{ id: "power", type: "systole:dummy", readings }] }));
+  return { report: { ...report, cib: edited.cib }, events, board: { nodes, readers, silent: [] } };
 }
 
 export function lossOf(snapshot: Snapshot, node: string): NodeLoss {

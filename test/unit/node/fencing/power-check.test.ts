@@ -55,6 +55,26 @@ test("each other node is checked through its eligible devices, one call at a tim
   assert.notEqual(await check.read(), first, "a later look is a new one");
 });
 
+test("a reading holds until its device is changed, or its node has restarted", async () => {
+  const state = { cib: CIB, incarnation: 1 };
+  const check = new PowerCheck({
+    self: "n2",
+    nodes: () => ["n1", "n2", "n3"],
+    cib: () => state.cib,
+    incarnationOf: (node) => (node === "n3" ? state.incarnation : 1),
+    call: async () => ({ outcome: "power", power: "on" }),
+  });
+  const known = () => [check.latest.isComplete, ...check.latest.readings.map(({ node }) => node)];
+  assert.deepEqual(known(), [false]);
+  await check.read();
+  assert.deepEqual(known(), [true, "n3", "n1"]);
+
+  state.incarnation = 2;
+  assert.deepEqual(known(), [false, "n1"]);
+  state.cib = parseXml(`<cib><configuration><resources>${device("all", "n1:9")}</resources></configuration></cib>`);
+  assert.deepEqual(known(), [false]);
+});
+
 test("the queried node queries the others, and an unresponsive one has no reading", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { node, sent } = rpcNetwork(3, { dead: [1, 3] });

@@ -100,6 +100,14 @@ test("nodes that leave cleanly are no failure, but the loss of quorum is", () =>
   assert.deepEqual(pager, ["n1 member without quorum"]);
 });
 
+test("a failover at risk is a failure, and the end of the risk is none", () => {
+  const { cluster, pager, all } = started("");
+  all.length = 0;
+  for (const atRisk of [true, false]) cluster.input(1, { type: "risk", change: { atRisk, text: "" } });
+  cluster.run(LONG_MS);
+  assert.deepEqual([pager, all], [["n1 member"], ["n1 member", "n1 member"]]);
+});
+
 test("an alert names the exit code of a service, but not its output", () => {
   const reason = `db (pid 7) ended with exit code 3${quotedOutput("record of Ann")}`;
   const sent: Alert[] = [];

@@ -1,0 +1,32 @@
+// Decides which changes of the assessment are worth an event and an alert: a new fault, and the end of the last one.
+
+import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
+import type { RiskChange } from "../../services/alerts/events.ts";
+
+/** Further simultaneous faults are only counted. */
+const MAX_NAMED = 3;
+
+export class Announcements {
+  #announced: ReadonlySet<string> = new Set();
+
+  /** `isComplete`: every member has contributed. Otherwise a fault that is missing may only be unseen. */
+  next({ isCurrent, faults, text }: Readiness, isComplete: boolean): RiskChange | undefined {
+    if (!isCurrent) return undefined;
+    const before = this.#announced;
+    this.#announced = new Set([...(isComplete ? [] : before), ...faults.map(keyOf)]);
+
+    const added = faults.filter((fault) => !before.has(keyOf(fault)));
+    if (added.length === 0) {
+      const isOver = before.size > 0 && this.#announced.size === 0;
+      return isOver ? { atRisk: false, text: `No fault endangers a failover any more. ${text}` } : undefined;
+    }
+    const named = added.slice(0, MAX_NAMED).map((fault) => fault.text);
+    const more = added.length > MAX_NAMED ? [`Further faults: ${added.length - MAX_NAMED}.`] : [];
+    return { atRisk: true, text: ["A failover is at risk.", ...named, ...more].join(" ") };
+  }
+}
+
+/** Without the text, which may quote a measurement. */
+function keyOf({ code, node = "" }: Fault): string {
+  return `${code} ${node}`;
+}

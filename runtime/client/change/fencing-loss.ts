@@ -1,0 +1,28 @@
+// Finds the nodes that a change leaves without fencing. It needs no scheduler.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { runToCompletion } from "../../model/steps.ts";
+import { unfenceableNodes } from "../../services/fence-coverage.ts";
+import type { CibPair, Risk } from "./types.ts";
+
+/** None if no node can be fenced even without the change. */
+export function lostFencing({ before, after }: CibPair, moment: Moment): Risk[] {
+  const members = configuredNodes(after).filter(({ attributes: { type } }) => type !== "remote" && type !== "ping");
+  const nodes = members.flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const fenceableIn = (cib: Element): string[] => {
+    if (!propertiesOf(cib, moment).fencingEnabled || nodes.length < 2) return [];
+    const gaps = runToCompletion(unfenceableNodes(cib, moment, nodes));
+    return nodes.filter((node) => !gaps.has(node));
+  };
+
+  const remaining = fenceableIn(after);
+  const subjects = fenceableIn(before).filter((node) => !remaining.includes(node));
+  if (subjects.length === 0) return [];
+  const text = propertiesOf(after, moment).fencingEnabled
+    ? `No device will be able to fence ${subjects.join(", ")}. If such a node fails, its services are not recovered.`
+    : "Fencing will be disabled: after a failure, a service can run twice and corrupt its data.";
+  return [{ code: "fencing-lost", subjects, text }];
+}

@@ -1,0 +1,111 @@
+// The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
+//
+// A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does not mean to survive is none: a
+// single node, a pinned service, two nodes without a quorum rule. Neither is what the status reports anyway, such as a node that is offline.
+
+import { groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import { type Fault, MAX_FAULTS, type Readiness } from "../../model/status/readiness-schema.ts";
+import type { Steps } from "../../model/steps.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { clockFaults } from "./clocks.ts";
+import { predict, type Snapshot } from "./predict.ts";
+import { membersOf } from "./survivors.ts";
+import { isOutage, type NodeLoss, overallVerdict } from "./types.ts";
+import { reportSummary, someNames } from "./wording.ts";
+
+/** By the code of a reason for an outage. */
+const OUTAGE_FAULTS: ReadonlyMap<string, string> = new Map([
+  ["utilization", "capacity"],
+  ["out-of-sync", "replication"],
+  ["followers-absent", "replication"],
+  ["rival", "replication"],
+]);
+const DEVICE_WARNINGS: ReadonlySet<string> = new Set(["level-failing", "device-partly-failing"]);
+
+/** The losses that are left when `hasTime` turns false are unknown. */
+export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Readiness> {
+  const predicted = yield* predict(snapshot, undefined, hasTime);
+  const losses = membersOf(snapshot.report).map(({ name }) => {
+    const loss = predicted.losses.find(({ node }) => node === name);
+    const text = loss?.summary ?? 'The cluster is too large to plan every loss. "systole what-if NODE" plans one.';
+    return { node: name, verdict: loss?.verdict ?? "unknown", text };
+  });
+
+  // While services start or stop, a lack of capacity or of replicas may be gone in a moment.
+  const isBusy = predicted.notes.some(({ code }) => code === "busy");
+  const faults = [
+    ...quorumFaults(snapshot),
+    ...predicted.losses.flatMap(deviceFaults),
+    ...(yield* preflightFaults(snapshot)),
+    ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
+    ...(snapshot.observations ?? []).flatMap((one) =>
+      clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
+    ),
+  ];
+  const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
+  return {
+    verdict: overallVerdict(losses),
+    text: reportSummary(losses),
+    isCurrent: true,
+    losses,
+    faults: distinct.slice(0, MAX_FAULTS),
+  };
+}
+
+function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
+  const faults: Fault[] = [];
+  if (report.standing.view.backendVotes?.device === 0) {
+    const text = "The quorum device of Corosync gives no vote. Check corosync-qdevice on each node, and its server.";
+    faults.push({ code: "quorum-device", text, command: "corosync-quorumtool -s" });
+  }
+
+  const cutOff = observations.filter(({ reachesArbiter }) => reachesArbiter === false).map(({ node }) => node);
+  if (cutOff.length > 0) {
+    const text = `The arbiter cannot be reached from ${someNames(cutOff)}, so it cannot decide a tie. Check its server, and the network.`;
+    faults.push({ code: "arbiter", text, command: commandLine("quorum") });
+  }
+  return faults;
+}
+
+function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {
+  const findings =
+    fencing.code === "device-failing" ? [fencing] : warnings.filter(({ code }) => DEVICE_WARNINGS.has(code));
+  return findings.map(({ text }) => ({ code: "fence-device", node, text, command: commandLine("fencing") }));
+}
+
+/** One for each node and reason, whether or not a single loss would move the resource there. */
+function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
+  const moment = momentAt(report.epochMs, localZone);
+  const ids = [...primitivesById(configurationAt(report.cib, moment)).keys()];
+  const faults: Fault[] = [];
+  for (const { name: node } of membersOf(report)) {
+    const unready = ids.flatMap((id) => {
+      const result = preflightOf(report.cib, id, node, moment);
+      return result.state === "not-ready" ? [{ id, reason: result.reason }] : [];
+    });
+    for (const [reason, group] of groupBy(unready, (one) => one.reason)) {
+      const text = `${someNames(group.map(({ id }) => id))} could not start on ${node}: ${reason}`;
+      faults.push({ code: "preflight", node, text, command: commandLine("what-if") });
+    }
+    yield;
+  }
+  return faults;
+}
+
+function outageFaults({ node, effects }: NodeLoss): Fault[] {
+  const causes = effects.filter(isOutage).flatMap(({ resource, reasons }) =>
+    reasons.flatMap(({ code, text }) => {
+      const fault = OUTAGE_FAULTS.get(code);
+      return fault === undefined ? [] : [{ fault, resource, text }];
+    }),
+  );
+  return [...groupBy(causes, ({ fault }) => fault)].map(([code, group]) => {
+    const names = someNames([...new Set(group.map(({ resource }) => resource))]);
+    const text = `If ${node} is lost, ${names} cannot fail over: ${group[0]?.text}.`;
+    return { code, node, text, command: commandLine("what-if", node) };
+  });
+}

@@ -1,0 +1,61 @@
+// Judges the starts of a failover by the preflight results of their nodes.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { preflightOf } from "../../model/records/preflight.ts";
+import type { GraphAction } from "../../services/transition.ts";
+import { type Services, serviceId } from "./services.ts";
+import type { Finding } from "./types.ts";
+import { someNames } from "./wording.ts";
+
+/** A start that is not known to work. */
+export interface RiskyStart {
+  readonly action: GraphAction;
+  readonly service: string;
+  readonly node: string;
+  readonly state: "not-ready" | "unknown";
+  readonly reason: string;
+}
+
+export interface StartRisks {
+  /** The starts that would fail. */
+  readonly unready: readonly RiskyStart[];
+  readonly unverified: readonly RiskyStart[];
+}
+
+/** Undefined for a start that is ready, and for any other action. */
+export function startRisk(
+  cib: Element,
+  moment: Moment,
+  services: Services,
+  action: GraphAction,
+): RiskyStart | undefined {
+  const { kind, operation, primitive, node } = action;
+  if (kind !== "resource" || operation !== "start" || primitive === undefined || node === undefined) return undefined;
+  const service = serviceId(services, primitive.longId ?? primitive.id);
+  // A service that is down already is not counted, and a fence device is no service.
+  if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
+
+  const result = preflightOf(cib, primitive.id, node, moment);
+  return result.state === "ready" ? undefined : { action, service, node, ...result };
+}
+
+export function unreadyReason({ node, reason }: RiskyStart): Finding {
+  return { code: "preflight", text: `it cannot start on ${node}: ${reason.replace(/\.$/, "")}` };
+}
+
+/** A failed start is a doubt even if another node takes over: the agent may call its error fatal, or fail to stop afterwards. */
+export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
+  const groups = groupBy([...unready, ...unverified], ({ state, node, reason }) => `${state} ${node} ${reason}`);
+  return [...groups.values()].flatMap((group) => {
+    const names = someNames([...new Set(group.map(({ service }) => service))]);
+    return group
+      .slice(0, 1)
+      .map(({ state, node, reason }) =>
+        state === "unknown"
+          ? { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` }
+          : { code: "preflight", text: `${names} would first fail to start on ${node}: ${reason}` },
+      );
+  });
+}

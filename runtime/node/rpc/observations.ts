@@ -1,0 +1,65 @@
+// Collects what each member knows for the readiness assessment. No device or arbiter is called for it.
+
+import type { NodeId, View } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { epochMs } from "../../os/clock.ts";
+import { thisMachine } from "../../os/machine-identity.ts";
+import { type Observation, READINESS_FEATURE_LEVEL } from "../../protocol/peer/readiness.ts";
+import { MAX_RPC_TEXT } from "../../protocol/peer/rpc.ts";
+import type { NodeMachine } from "../../services/node.ts";
+import type { PowerCheck } from "../fencing/power-check.ts";
+import type { PowerMonitor } from "../fencing/power-monitor.ts";
+import { clockOffsetMs } from "./health-check.ts";
+import type { PeerRpc } from "./peer-rpc.ts";
+import { type PowerView, powersMessage, powerViewOf } from "./power-status.ts";
+
+export interface Observed {
+  readonly machine: Pick<NodeMachine, "arbiter" | "fencingProblems">;
+  readonly powers: Pick<PowerCheck, "latest">;
+  readonly monitor: Pick<PowerMonitor, "checkSoon">;
+}
+
+export function serveObservations(rpc: PeerRpc, { machine, powers, monitor }: Observed): void {
+  const self = thisMachine();
+  rpc.serve("observation", async () => {
+    const { readings, isComplete } = powers.latest;
+    if (!isComplete) monitor.checkSoon();
+    return {
+      ...given({ reachesArbiter: machine.arbiter?.reachable }),
+      ...powersMessage(self, readings),
+      fencingProblems: machine.fencingProblems.map((text) => text.slice(0, MAX_RPC_TEXT)),
+      saidEpochMs: epochMs(),
+    };
+  });
+}
+
+/** The members that take part in the assessment, sorted by id. */
+export function assessingMembers(view: View | undefined): NodeId[] {
+  const members = view?.members.filter(({ featureLevel }) => featureLevel >= READINESS_FEATURE_LEVEL) ?? [];
+  return members.map(({ id }) => id).sort((a, b) => a - b);
+}
+
+export interface MemberObservation {
+  readonly observation: Observation;
+  /** Its latest readings. */
+  readonly powers: PowerView;
+}
+
+/** Leaves out the members that are silent or too old. */
+export async function collectObservations(
+  rpc: PeerRpc,
+  view: View | undefined,
+  nameOf: (id: NodeId) => string,
+): Promise<MemberObservation[]> {
+  const observe = async (from: NodeId): Promise<MemberObservation[]> => {
+    const sentMs = epochMs();
+    const result = await rpc.call(from, "observation", {});
+    if (result === undefined) return [];
+
+    const { saidEpochMs, readings: _readings, self: _self, known: _known, ...own } = result;
+    const times = { heardEpochMs: saidEpochMs, saidEpochMs };
+    const clockAheadMs = from === rpc.self ? 0 : clockOffsetMs(sentMs, times, epochMs());
+    return [{ observation: { node: nameOf(from), ...own, clockAheadMs }, powers: powerViewOf(from, result) }];
+  };
+  return (await Promise.all(assessingMembers(view).map(observe))).flat();
+}

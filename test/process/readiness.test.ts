@@ -1,0 +1,63 @@
+// The readiness assessment on real nodes: all show the same verdict, and follow a fence device that breaks and a coordinator that stops.
+
+import assert from "node:assert/strict";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { readStatus } from "../../runtime/client/read-status.ts";
+import { eventually } from "../eventually.ts";
+import { Cluster, type ClusterNode } from "../lab/cluster.ts";
+
+test("every node shows the assessment, and follows its changes", async (t) => {
+  const cluster = await Cluster.create(t);
+  const [first] = cluster.nodes;
+  assert.ok(first);
+  const marks = join(cluster.directory, "marks");
+  mkdirSync(marks);
+  await cluster.startAll();
+  const directory = `<instance_attributes id="p"><nvpair id="p-d" name="directory" value="${marks}"/></instance_attributes>`;
+  const power = `<primitive id="power" class="stonith" type="systole:dummy">${directory}</primitive>`;
+  await cluster.give(
+    first,
+    `<configuration><crm_config/><nodes/><resources>${power}</resources><constraints/></configuration>`,
+  );
+  await cluster.runs(first, "power");
+
+  const shown = async (expected: string, nodes: readonly ClusterNode[] = cluster.nodes): Promise<void> => {
+    for (const node of nodes) {
+      const shows = async () => {
+        const { losses = [], faults = [] } = (await readStatus(cluster.client(node))).readiness ?? {};
+        return [...losses.map(({ verdict }) => verdict), ...faults.map(({ code }) => code)].join(" ") === expected;
+      };
+      await eventually(shows, `${node.name} shows ${expected}`);
+    }
+  };
+  const whatIf = async () => {
+    const { code, out } = await cluster.systole(first, "what-if", "--json");
+    return [code, JSON.parse(out).verdict];
+  };
+
+  assert.deepEqual(await whatIf(), [0, "survives"]);
+  await shown("survives survives survives");
+  const { version } = await readStatus(cluster.client(first));
+
+  writeFileSync(join(marks, "n2.power"), "garbled");
+  assert.deepEqual(await whatIf(), [1, "fails"]);
+  await shown("survives fails survives fence-device");
+  await cluster.event("the fault is announced", 0, { code: "failover-at-risk" });
+  assert.match((await cluster.systole(first, "status", "--check")).out, /WARNING.*n2 cannot be fenced/);
+
+  rmSync(join(marks, "n2.power"));
+  assert.deepEqual(await whatIf(), [0, "survives"]);
+  await shown("survives survives survives");
+  await cluster.event("its end is announced", 0, { code: "failover-risk-ended" });
+  const { coordinator = "", version: later } = await readStatus(cluster.client(first));
+  assert.deepEqual(later, version, "the assessment writes nothing");
+
+  const [next, last] = cluster.nodes.filter(({ name }) => name !== coordinator);
+  assert.ok(next && last);
+  assert.doesNotMatch((await cluster.systole(cluster.node(coordinator), "stop")).err, /quorum/);
+  await shown("fails fails", [next, last]);
+  const { code, err } = await cluster.systole(next, "stop");
+  assert.deepEqual([code, /quorum is lost/.test(err)], [0, true]);
+});

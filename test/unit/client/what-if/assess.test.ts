@@ -1,0 +1,135 @@
+// The readiness assessment: its verdicts beside what a simulated cluster really does, and which of its causes are faults.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { assess } from "../../../../runtime/client/what-if/assess.ts";
+import type { Snapshot } from "../../../../runtime/client/what-if/predict.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { runToCompletion } from "../../../../runtime/model/steps.ts";
+import { ARBITER } from "../../../../runtime/services/controller/voters.ts";
+import { formatFalseOff } from "../../../../runtime/services/fencer/trust.ts";
+import { location, lose, lossOf, observedSnapshot, pairs, type Setup, service, settledCluster } from "./fixtures.ts";
+
+const WEB = { resources: service("web"), constraints: location("web", "n1", 100) + location("web", "n2", 50) };
+const OPTIONS = { timeout: 120_000 };
+const MISSING = { state: "not-ready", reason: "The program is missing." } as const;
+const WITHOUT_RULES = { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false };
+
+/** The verdict for each node, and the faults. */
+function outcome(snapshot: Snapshot, hasTime?: () => boolean): string {
+  const { losses, faults } = runToCompletion(assess(snapshot, hasTime));
+  const causes = faults.map(({ code, node }) => (node === undefined ? code : `${code}@${node}`));
+  return [...losses.map(({ verdict }) => verdict), ...causes].join(" ");
+}
+
+test("a loss is survived only if all that it depends on is verified", OPTIONS, () => {
+  const cluster = settledCluster(WEB);
+  const snapshot = observedSnapshot(cluster);
+  assert.equal(outcome(snapshot), "survives survives survives");
+  assert.equal(outcome({ ...snapshot, board: undefined }), "unknown unknown unknown");
+  assert.equal(
+    outcome(observedSnapshot(cluster, { n2: { state: "unknown", reason: "" } })),
+    "unknown survives survives",
+  );
+
+  const time = [true];
+  assert.equal(
+    outcome(snapshot, () => time.pop() ?? false),
+    "survives unknown unknown",
+  );
+});
+
+for (const [name, unready, properties, verdict, home] of [
+  ["the next node takes over", ["n2"], {}, "unknown", ["n3"]],
+  ["no node is left", ["n2", "n3"], {}, "fails", []],
+  ["the start is retried there forever", ["n2"], { "start-failure-is-fatal": false }, "fails", []],
+] as const) {
+  test(`after a start that fails its preflight, ${name}`, OPTIONS, () => {
+    const cluster = settledCluster({ ...WEB, properties });
+    const snapshot = observedSnapshot(cluster, Object.fromEntries(unready.map((node) => [node, MISSING])));
+    const faults = unready.map((node) => `preflight@${node}`);
+    assert.equal(outcome(snapshot), [verdict, "survives survives", ...faults].join(" "));
+    const [effect] = lossOf(snapshot, "n1").effects;
+    assert.deepEqual([effect?.to, effect?.reasons[0]?.code], [home, verdict === "fails" ? "preflight" : undefined]);
+
+    cluster.onAgentCall = (node, { verb, resource }) =>
+      verb === "start" && resource.id === "web" && unready.some((one) => one === node)
+        ? { outcome: "error", code: "generic", reason: MISSING.reason }
+        : undefined;
+    lose(cluster, 1);
+    assert.deepEqual(
+      cluster.where("web").filter((node) => node !== "n1"),
+      home,
+    );
+  });
+}
+
+test("a deliberate configuration fails without a fault, and a lack of capacity with one", OPTIONS, () => {
+  const of = (setup: Setup) => outcome(observedSnapshot(settledCluster(setup)));
+  const bans = location("web", "n2", "-INFINITY") + location("web", "n3", "-INFINITY");
+  assert.equal(of({ ...WEB, constraints: bans }), "fails survives survives");
+  assert.equal(of({ resources: service("web"), count: 1 }), "fails");
+
+  const cpu = (id: string, count: number) => pairs("utilization", `${id}-use`, { cpu: count });
+  const nodes = [4, 2, 2].map(
+    (count, at) => `<node id="${at + 1}" uname="n${at + 1}">${cpu(`n${at + 1}`, count)}</node>`,
+  );
+  const properties = { "placement-strategy": "utilization" };
+  assert.equal(
+    of({ resources: service("web", {}, cpu("web", 3)), nodes: nodes.join(""), properties }),
+    "fails survives survives capacity@n1",
+  );
+});
+
+test("the node that would ask the arbiter must reach it", OPTIONS, () => {
+  const snapshot = observedSnapshot(settledCluster({ ...WEB, count: 2 }));
+  const set = [
+    { name: "configuration" },
+    { name: "crm_config" },
+    { name: "cluster_property_set", id: "systole-cluster" },
+  ];
+  const attributes = { name: ARBITER, value: "0123456789abcdef" };
+  const path = [...set, { name: "nvpair", id: "a" }];
+  const edited = applyEdits(snapshot.report.cib, [{ edit: "set", path, attributes }]);
+  assert.ok(edited.ok);
+  const arbiter = { votes: true, reachable: true, text: "" };
+  const report = { ...snapshot.report, cib: edited.cib, quorum: WITHOUT_RULES, arbiter };
+  const fromSecond = (seen: { readonly reachesArbiter?: boolean }) => {
+    const observations = [
+      { node: "n1", reachesArbiter: true },
+      { node: "n2", ...seen },
+    ];
+    return outcome({
+      ...snapshot,
+      report,
+      observations: observations.map((one) => ({ ...one, fencingProblems: [], clockAheadMs: 0 })),
+    });
+  };
+
+  assert.equal(fromSecond({ reachesArbiter: true }), "survives survives");
+  assert.equal(fromSecond({ reachesArbiter: false }), "fails survives arbiter");
+  assert.equal(fromSecond({}), "unknown survives");
+});
+
+test("a quorum device counts only while it votes", OPTIONS, () => {
+  const snapshot = observedSnapshot(settledCluster({ ...WEB, count: 2 }));
+  const withDevice = (device: number) => {
+    const { standing } = snapshot.report;
+    const view = { ...standing.view, backendVotes: { expected: 3, twoNode: false, device } };
+    const report = { ...snapshot.report, quorum: WITHOUT_RULES, standing: { ...standing, view, expectedVotes: 3 } };
+    return outcome({ ...snapshot, report });
+  };
+  assert.equal(withDevice(1), "survives survives");
+  assert.equal(withDevice(0), "fails fails quorum-device");
+});
+
+test("what only another member knows counts: a device that it distrusts, and its clock", OPTIONS, () => {
+  const snapshot = observedSnapshot(settledCluster(WEB));
+  const seen = (fencingProblems: readonly string[], clockAheadMs: number) =>
+    outcome({ ...snapshot, observations: [{ node: "n3", fencingProblems, clockAheadMs }] });
+  assert.equal(
+    seen([`${formatFalseOff("power", "n2")}.`], 400),
+    "fails fails fails fence-device@n1 fence-device@n2 fence-device@n3",
+  );
+  assert.equal(seen([], -2_000), "survives survives survives clock-skew@n3");
+});
