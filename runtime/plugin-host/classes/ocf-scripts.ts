@@ -17,8 +17,8 @@ const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 const EXPECTED_RESULT = "op_target_rc";
 
 const VALIDATE = "validate-all";
-/** At this level, the validation also covers the local host. */
-const HOST_CHECK_LEVEL = "10";
+/** At level 10, the validation also covers the local host. A trace would leave a file in every round. */
+const VALIDATION_VARIABLES = { [CHECK_LEVEL]: "10", OCF_RESKEY_trace_ra: "0" };
 
 const NEED_NO_REASON = new Set([0, 7, 8]);
 
@@ -48,7 +48,7 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
         return { unknown: `The agent ${type} has no action ${VALIDATE}.` };
 
       const variables = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf({ ...call, intervalMs: 0 }) };
-      const result = await run(found.path, [VALIDATE], { ...variables, [CHECK_LEVEL]: HOST_CHECK_LEVEL });
+      const result = await run(found.path, [VALIDATE], { ...variables, ...VALIDATION_VARIABLES });
       return validationResult(result.code, redact(reasonOf(result), notesOf(metadata)));
     },
   };

@@ -235,7 +235,7 @@ test("plugins are described, including invalid ones", async () => {
   for (const expected of ["ocf:systole:process", "ocf:systole:wicked", "stonith:systole:process-power", "udp"])
     assert.ok(references.includes(expected), expected);
   const [agent] = await host.describe("ocf:systole:stateful");
-  assert.deepEqual(agent?.verbs, ["monitor", "start", "stop", "promote", "demote"]);
+  assert.deepEqual(agent?.verbs, ["monitor", "start", "stop", "preflight", "promote", "demote"]);
   assert.equal(agent.trust, "sandboxed");
   assert.deepEqual(
     (await host.describe("dummy")).map(({ kind }) => kind),
