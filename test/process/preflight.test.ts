@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
 import { preflightOf } from "../../runtime/model/records/preflight.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
 import { Cluster } from "../lab/cluster.ts";
@@ -38,20 +39,22 @@ test("standbys report a missing program, and its repair", async (t) => {
 
   const client = cluster.client(one);
   const checked = async () => {
-    await client.call("checkup", {}, { timeoutMs: 30_000 });
+    const { readiness } = await checkup(client);
+    const unready = readiness?.faults.filter(({ code }) => code === "preflight").map(({ node }) => node);
     const { element: cib } = await client.call("cib-query", {});
-    return { states: ["n1", "n2", "n3"].map((node) => preflightOf(cib, "app", node, momentNow()).state), cib };
+    return { states: ["n1", "n2", "n3"].map((node) => preflightOf(cib, "app", node, momentNow()).state), unready, cib };
   };
   const first = await checked();
   assert.deepEqual(first.states, ["ready", "ready", "unknown"]);
   const since = cluster.watch.events.length;
 
   rmSync(program);
-  assert.deepEqual((await checked()).states, ["ready", "not-ready", "unknown"]);
+  const broken = await checked();
+  assert.deepEqual([broken.states, broken.unready], [["ready", "not-ready", "unknown"], ["n2"]]);
 
   symlinkSync("/bin/sleep", program);
   const last = await checked();
-  assert.deepEqual(last.states, first.states);
+  assert.deepEqual([last.states, last.unready], [first.states, []]);
   assert.doesNotMatch(JSON.stringify(last.cib), /fail-count/);
   assert.deepEqual(
     cluster.watch.events.slice(since).filter(({ code }) => /^(transition|start|stop)/.test(code)),

@@ -38,14 +38,11 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 }
 
 export async function checkup(connection: Connection): Promise<Checkup> {
-  const assessed = async (): Promise<StatusReport> => {
-    await withAssessment(connection, await readStatus(connection, TIMEOUT_MS));
-    return connection.call("status", {}, { timeoutMs: TIMEOUT_MS });
-  };
-  const [status, { nodes }] = await Promise.all([
-    assessed(),
-    connection.call("checkup", {}, { timeoutMs: TIMEOUT_MS }),
-  ]);
+  // First, because it renews the preflight results that the assessment reads.
+  const { nodes } = await connection.call("checkup", {}, { timeoutMs: TIMEOUT_MS });
+
+  await withAssessment(connection, await readStatus(connection, TIMEOUT_MS));
+  const status = await connection.call("status", {}, { timeoutMs: TIMEOUT_MS });
   return { findings: healthFindings(status, nodes), readiness: status.readiness };
 }
 
