@@ -22,6 +22,7 @@ import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
+import { openRecorder } from "./node/availability/recorder.ts";
 import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
@@ -308,6 +309,14 @@ function runPreflights(
   return preflights;
 }
 
+/** Returns a function that stops watching. */
+function warnOfForeignManagers(machine: NodeMachine, log: Log): () => void {
+  return watchForeignManagers(
+    () => machine.cib,
+    (level, text) => log.write(level, text, { code: "other-cluster" }),
+  );
+}
+
 interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation" | "readiness"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
@@ -335,7 +344,14 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
   const { metrics: at } = config;
   const metrics =
-    at && openMetricsServer({ at, report: () => handlers.status({}, OWNER), statistics: host.statistics, log });
+    at &&
+    openMetricsServer({
+      at,
+      report: () => handlers.status({}, OWNER),
+      statistics: host.statistics,
+      recorder: deps.recorder,
+      log,
+    });
   return async () => {
     stopWatching();
     invitations.close();
@@ -362,9 +378,7 @@ async function assemble(
   closers.push(() => void planner.stopThread());
   const machine = createMachine(config, start, store.initial, planner);
   secrets.track(machine);
-  const logForeignManager = (level: "warn" | "error", text: string) =>
-    log.write(level, text, { code: "other-cluster" });
-  closers.push(watchForeignManagers(() => machine.cib, logForeignManager));
+  closers.push(warnOfForeignManagers(machine, log));
   const network = await openNetwork(
     networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
     parts,
@@ -410,11 +424,13 @@ async function assemble(
     settings: new NodeSettings({ config, keys, network }),
   });
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
+  const recorder = await openRecorder({ config, host, log, secrets, history });
+  closers.push(() => recorder.close());
   const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
-  closers.push(await openServers({ host, plugins, redactor, network, config, identity, log, audit }, hello));
+  closers.push(await openServers({ host, recorder, plugins, redactor, network, config, identity, log, audit }, hello));
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();

@@ -28,6 +28,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "plugin-drop-ins": "readOnly",
   why: "readOnly",
   events: "readOnly",
+  availability: "readOnly",
   fencing: "readOnly",
   observations: "readOnly",
   links: "readOnly",

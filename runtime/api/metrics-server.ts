@@ -2,6 +2,7 @@
 
 import { createServer, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { Recorder } from "../node/availability/recorder.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { Statistics } from "../node/statistics.ts";
 import { nowMs } from "../os/clock.ts";
@@ -23,15 +24,19 @@ export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
   readonly report: () => StatusReport | Promise<StatusReport>;
   readonly statistics: Statistics;
+  readonly recorder?: Pick<Recorder, "record">;
   readonly log: Pick<Log, "write">;
 }
 
 /** Failures are logged, not thrown. */
-export function openMetricsServer({ at, report, statistics, log }: MetricsServerOptions): { close(): void } {
+export function openMetricsServer({ at, report, statistics, recorder, log }: MetricsServerOptions): { close(): void } {
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
     if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
-      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((status) => formatMetrics(status, statistics)) };
+      last = {
+        madeMs: nowMs(),
+        text: Promise.resolve(report()).then((status) => formatMetrics(status, statistics, recorder?.record)),
+      };
     return last.text;
   };
   const awaitingResponse = new WeakSet<Socket>();

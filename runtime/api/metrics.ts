@@ -1,6 +1,7 @@
 // Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on them. Units come last.
 
 import { stepsOfReport } from "../client/status-of-report.ts";
+import type { AvailabilityRecord } from "../model/availability/record.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
@@ -8,6 +9,7 @@ import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts
 import { runInSlices } from "../os/concurrency.ts";
 import { releaseVersion } from "../os/version.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
+import { availabilityMetrics } from "./availability-metrics.ts";
 
 interface Sample {
   /** Of a histogram: _bucket, _sum, _count. */
@@ -24,7 +26,11 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-export async function formatMetrics(report: StatusReport, statistics = new Statistics()): Promise<string> {
+export async function formatMetrics(
+  report: StatusReport,
+  statistics = new Statistics(),
+  record: AvailabilityRecord = { sinceEpochMs: 0, services: [], incidents: [] },
+): Promise<string> {
   statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
   const status = await runInSlices(stepsOfReport(report));
   return [
@@ -33,6 +39,7 @@ export async function formatMetrics(report: StatusReport, statistics = new Stati
     ...readinessMetrics(status),
     ...reportMetrics(status),
     ...roleMetrics(status),
+    ...availabilityMetrics(record, report),
     ...countedMetrics(report, statistics),
     ...linkMetrics(report),
   ]

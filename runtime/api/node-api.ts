@@ -8,11 +8,13 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
 import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import { recordSince } from "../model/availability/totals.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
+import type { Recorder } from "../node/availability/recorder.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
@@ -60,6 +62,7 @@ import type { ViewFormation } from "./view-formation.ts";
 
 export interface NodeApiDeps {
   readonly host: NodeHost;
+  readonly recorder: Pick<Recorder, "record">;
   readonly plugins: PluginHost;
   readonly redactor: Redactor;
   readonly network: NetworkLink;
@@ -95,6 +98,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       primary: host.standing?.primary === true,
       snapshot: host.stored,
     }),
+    availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
     "cib-check": async ({ configuration }) => ({
       problems: [...(await findProblems(deps, configuration)), ...quorumProblems(deps)],
     }),
@@ -204,6 +208,13 @@ function readHandlers(deps: NodeApiDeps) {
       await redacted({ observations: (await deps.readiness.observe()).map(({ observation }) => observation) }, caller),
     checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),
   } satisfies Partial<ApiHandlers>;
+}
+
+async function availabilityFor({ host, recorder, redactor }: NodeApiDeps, sinceEpochMs: number, caller: Caller) {
+  const record = recordSince(recorder.record, sinceEpochMs);
+  if (caller.role === "change") return record;
+  const redact = await (caller.seesOutput ? redactor.keepingOutput : redactor).historyRedactor(host.cib);
+  return withRedactedTexts(record, redact);
 }
 
 /** @throws SystoleError `request-too-large` */

@@ -21,6 +21,7 @@ const COMMANDS: readonly Entry[] = [
   ["quorum", async (io) => (await import("./commands/quorum/command.ts")).quorumCommand(io)],
   ["events", async (io) => (await import("./commands/events/command.ts")).eventsCommand(io)],
   ["incident", async (io) => (await import("./commands/incident/command.ts")).incidentCommand(io)],
+  ["availability", async (io) => (await import("./commands/incident/command.ts")).availabilityCommand(io)],
   ["doctor", async (io) => (await import("./commands/doctor/command.ts")).doctorCommand(io)],
   ["report", async (io) => (await import("./report/command.ts")).reportCommand(io)],
   ["web", async (io) => (await import("./commands/web/command.ts")).webCommand(io)],

@@ -11,6 +11,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
     "status",
     "events",
     "incident",
+    "availability",
     "doctor",
     "report",
     "quorum",

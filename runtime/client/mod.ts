@@ -14,6 +14,7 @@ import * as configFile from "./config/file.ts";
 import { configurationTypes } from "./config/types.ts";
 import { type Connection, connectApi } from "./connection.ts";
 import * as constraints from "./constraints.ts";
+import { readAvailability } from "./diagnostics/availability.ts";
 import { checkHealth } from "./diagnostics/doctor.ts";
 import { queryEvents } from "./diagnostics/events.ts";
 import { listIncidents, readIncident } from "./diagnostics/incidents.ts";
@@ -42,6 +43,7 @@ import * as tags from "./tags.ts";
 import * as tickets from "./tickets.ts";
 import { whatIf } from "./what-if/what-if.ts";
 
+export type { ServiceAvailability } from "../model/availability/totals.ts";
 export type { Incident } from "../model/incidents/types.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
@@ -202,6 +204,7 @@ function nodeOperations(session: Session) {
       whatIf: whatIf.bind(null, session),
       incidents: listIncidents.bind(null, session),
       incident: readIncident.bind(null, session),
+      availability: readAvailability.bind(null, session),
     },
   };
 }

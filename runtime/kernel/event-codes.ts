@@ -174,6 +174,7 @@ export const EVENT_CODES = [
   // Only in the log
   "access",
   "audit",
+  "availability",
   "bug",
   "clock-set",
   "ended",

@@ -39,6 +39,7 @@ import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
 import { forwardToNetwork } from "./network/worker-effects.ts";
 import type { NetworkLink, NetworkMessage } from "./network/worker-link.ts";
+import { OwnResources } from "./own-resources.ts";
 import { PlanCauses } from "./planner/causes.ts";
 import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
@@ -78,6 +79,7 @@ export interface NodeEnd {
 export class NodeHost {
   readonly events = new EventLog();
   readonly statistics = new Statistics();
+  readonly own = new OwnResources(this.statistics);
   readonly #deps: NodeHostDeps;
   readonly #driver: NodeDriver;
   readonly #inbox: Inbox;
@@ -240,6 +242,7 @@ export class NodeHost {
   /** Sets an attribute of this node. */
   attribute(name: string, value: string | null, dampeningMs = 0, increment?: number): void {
     this.#driver.input({ type: "attribute", name, value, dampeningMs, increment });
+    this.own.observer?.attribute(name, value);
   }
 
   /** A value that is not in the CIB yet; null for a pending removal. */
@@ -300,7 +303,7 @@ export class NodeHost {
         this.#inputWhenDone(this.#call(effect));
         break;
       case "operation-result":
-        this.statistics.addResult(effect.result);
+        this.own.result(effect.result);
         break;
       case "plan":
         this.#inputWhenDone(this.#planned(effect));
@@ -384,8 +387,7 @@ export class NodeHost {
     const startedMs = runClock.nowMs();
     const outcome = await outcomeOf(this.#deps.plugins, request, this.#deps.redact);
     if (request.kind === "fence-device") this.#powerMonitor.called(request.call.device.id, outcome.outcome.outcome);
-    if (request.kind === "resource-agent" && request.call.intervalMs > 0)
-      this.statistics.add(request.call.resource, "monitor", runClock.nowMs() - startedMs);
+    this.own.called(request, outcome, runClock.nowMs() - startedMs);
     return outcome;
   }
 

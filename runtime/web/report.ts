@@ -9,6 +9,7 @@ import { SystoleError } from "../os/errors.ts";
 import { pageHtml, readAsset } from "./assets.ts";
 import type { ApiFailure, Snapshot } from "./contract.ts";
 import { answerQuery, QUERIES, type QueryName, type QueryParams, type QueryResult } from "./queries/table.ts";
+import { AVAILABILITY_DAYS } from "./queries/timeline.ts";
 import { readSnapshot } from "./snapshot.ts";
 
 const MAX_EVENT_PAGES = 20;
@@ -19,6 +20,7 @@ const RESOURCE_PAGE_BUDGET = 20_000;
 
 const OVERVIEWS = [
   "recentEvents",
+  "openIncidents",
   "topology",
   "links",
   "fencingReadiness",
@@ -63,6 +65,8 @@ export async function htmlReport(connection: Connection, time: ReportTime): Prom
   );
   answers[JSON.stringify(["incidents", {}])] = { result: { ...list, incidents } };
   for (const { id } of incidents.slice(0, MAX_INCIDENTS)) await record("incident", { id });
+
+  for (const days of AVAILABILITY_DAYS) await record("availability", { days });
 
   const changes = await QUERIES.changes.run(cluster, {});
   answers[JSON.stringify(["changes", {}])] = { result: changes };

@@ -21,7 +21,7 @@ const MAX_RESOURCES = 15;
 const MAX_FAULTS = 5;
 const BAR_COLUMNS = { min: 10, max: 40 };
 
-function timeText(epochMs: number): string {
+export function timeText(epochMs: number): string {
   return formatInstant(Math.floor(epochMs / 1000));
 }
 

@@ -1,14 +1,16 @@
-// Reads the event history of all members page by page, and derives the incidents from it.
+// Reads the incidents from the availability record. The event history of all members supplies their steps, and the incidents before the record began.
 
+import { incidentsOf as incidentsOfEvents } from "../../model/incidents/from-events/incidents.ts";
 import { findIncident, parseIncidentId } from "../../model/incidents/ids.ts";
 import { incidentsOf } from "../../model/incidents/incidents.ts";
-import type { HistoryEvent, Incident } from "../../model/incidents/types.ts";
+import type { HistoryEvent, Incident, IncidentSummary } from "../../model/incidents/types.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { Connection } from "../connection.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
+import { readRecordIfKept } from "./availability.ts";
 import { EVENTS_TIMEOUT_MS } from "./events.ts";
 
 const DEFAULT_RANGE_MS = 7 * 86_400_000;
@@ -25,11 +27,11 @@ export interface IncidentQuery {
 export interface IncidentList {
   /** Newest first. */
   readonly incidents: readonly Incident[];
-  /** The nodes whose events are unavailable: they are down, or did not respond. */
+  /** The nodes whose events are unavailable: they are down, or did not respond. Steps may be missing. */
   readonly missing: readonly string[];
   /** The history was read from this time on. */
   readonly sinceEpochMs: number;
-  /** There were too many events to go back as far as was asked. */
+  /** The history does not go back as far as was asked, because it has too many events. */
   readonly truncated: boolean;
 }
 
@@ -51,7 +53,7 @@ export async function readIncident(connection: Connection, id: string): Promise<
   const found = id === "last" ? await lastIncident(connection) : await incidentWithId(connection, id);
   if (found !== undefined) return found;
   const what = id === "last" ? "no incident in the last seven days" : `no incident "${id}"`;
-  const text = `There is ${what} in the history of the nodes that answered. "systole incident" lists the incidents.`;
+  const text = `There is ${what} on record. "systole incident" lists the incidents.`;
   throw new SystoleError("no-such-incident", text);
 }
 
@@ -74,17 +76,35 @@ async function incidentWithId(connection: Connection, id: string): Promise<Found
   return nearby === undefined || isWhole ? nearby : ((await read(Number.MAX_SAFE_INTEGER)) ?? nearby);
 }
 
+/** The incidents that are open now. It reads no events, so they have no steps. */
+export async function openIncidents(connection: Connection): Promise<IncidentSummary[]> {
+  const record = await readRecordIfKept(connection, Math.max(0, Date.now() - DEFAULT_RANGE_MS));
+  if (record === undefined || record.incidents.length === 0) return [];
+  return incidentsOf(record, [], await readStatus(connection)).filter(({ state }) => state === "open");
+}
+
 async function readIncidents(connection: Connection, fromEpochMs: number, toEpochMs: number): Promise<IncidentList> {
-  const { events, silent, sinceEpochMs } = await readHistory(connection, Math.max(0, fromEpochMs), toEpochMs);
+  const wantedEpochMs = Math.max(0, fromEpochMs);
+  const { events, silent, sinceEpochMs } = await readHistory(connection, wantedEpochMs, toEpochMs);
+  const record = await readRecordIfKept(connection, wantedEpochMs);
   const status = await readStatus(connection);
   if (events.some(({ recordedBy }) => recordedBy === undefined))
     refuseOlderNodes([status.localNode ?? "This node"], "show incidents", "Upgrade and restart the node first.");
+
+  const recordEpochMs = record?.sinceEpochMs ?? Number.POSITIVE_INFINITY;
   const fencingHistory = status.fencingHistory.filter(({ epochMs }) => epochMs <= toEpochMs);
+  const earlier =
+    sinceEpochMs < recordEpochMs
+      ? incidentsOfEvents({ events, sinceEpochMs, status: { ...status, fencingHistory } })
+      : [];
+  const recorded = record === undefined ? [] : incidentsOf(record, events, status);
+
+  const knownEpochMs = Math.max(wantedEpochMs, Math.min(sinceEpochMs, recordEpochMs));
   return {
-    incidents: incidentsOf({ events, sinceEpochMs, status: { ...status, fencingHistory } }),
+    incidents: [...recorded, ...earlier.filter(({ faults: [cause] }) => (cause?.epochMs ?? 0) < recordEpochMs)],
     missing: missingNodes(status, silent),
-    sinceEpochMs,
-    truncated: sinceEpochMs > Math.max(0, fromEpochMs),
+    sinceEpochMs: knownEpochMs,
+    truncated: knownEpochMs > wantedEpochMs,
   };
 }
 

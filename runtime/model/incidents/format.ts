@@ -1,7 +1,11 @@
 // The wording of incidents, shared by `systole incident` and the console.
 
+import { given } from "../../kernel/objects.ts";
+import type { DurationRange } from "../availability/totals.ts";
 import type { StyledText } from "../status/format.ts";
 import type { AffectedResource, Downtime, IncidentSummary, Step, StepKind } from "./types.ts";
+
+const NARROW_MS = 100;
 
 /** "840 ms", "12.5 s", "3 min 5 s", "2 h 14 min". */
 export function formatElapsed(milliseconds: number): string {
@@ -15,8 +19,16 @@ export function formatElapsed(milliseconds: number): string {
   return pair(Math.round(ms / 3_600_000), 24, "d", "h");
 }
 
+/** "300 ms to 10.2 s". A narrow range is one figure. */
+export function formatRange({ minMs, maxMs }: DurationRange): string {
+  const [least, most] = [formatElapsed(minMs), formatElapsed(maxMs)];
+  return least === most || maxMs - minMs < NARROW_MS ? most : `${least} to ${most}`;
+}
+
 export function formatDowntime(downtime: Downtime): string {
   if (!("durationMs" in downtime)) return downtime.kind;
+  if (downtime.range !== undefined)
+    return `${formatRange(downtime.range)}${downtime.kind === "ongoing" ? " so far" : ""}`;
   const time = formatElapsed(downtime.durationMs);
   return { measured: time, ongoing: `${time} so far`, "at-least": `at least ${time}` }[downtime.kind];
 }
@@ -50,9 +62,10 @@ export function formatStepTime({ outcome, durationMs }: Step): string {
   return outcome === "failed" ? `failed after ${time}` : outcome === "pending" ? `${time} so far` : time;
 }
 
-export function formatResourceDowntime({ outcome, downtimeMs }: AffectedResource): string {
+export function formatResourceDowntime({ outcome, range, downtimeMs = range?.maxMs }: AffectedResource): string {
   if (downtimeMs === undefined) return "unknown";
-  return formatDowntime({ kind: outcome === "down" ? "ongoing" : "measured", durationMs: downtimeMs });
+  const kind = outcome === "down" ? "ongoing" : "measured";
+  return formatDowntime({ kind, durationMs: downtimeMs, ...given({ range }) });
 }
 
 export function resourceOutcome({ outcome, role, toNode }: AffectedResource): StyledText {

@@ -1,9 +1,9 @@
-// The id of an incident. It is derived, not stored, so it has what is needed to find the incident again: a time and a subject.
+// The id of an incident. It has what is needed to find the incident again: a time and a subject.
 
 import { formatInstant, parseInstant } from "../values/iso8601.ts";
 import type { Fault, Incident } from "./types.ts";
 
-/** The time of a fault depends on whose events are available. */
+/** The time of a fault depends on the node that noticed it. */
 const TOLERANCE_MS = 10_000;
 
 function subjectOf({ resource, node }: Fault): string {
@@ -25,7 +25,7 @@ export function parseIncidentId(id: string): { readonly epochMs: number; readonl
   return epochSeconds === undefined ? undefined : { epochMs: epochSeconds * 1_000, subject };
 }
 
-/** An id stays valid when a node returns and its events reveal an earlier cause. */
+/** An id stays valid when a node returns and its account reveals an earlier cause. */
 export function findIncident(incidents: readonly Incident[], id: string): Incident | undefined {
   const wanted = parseIncidentId(id);
   if (wanted === undefined) return undefined;

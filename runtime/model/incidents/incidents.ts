@@ -1,228 +1,180 @@
-// Derives incidents from the event history. It states only what is recorded; the current status decides nothing but whether something still lasts.
+// Presents the incidents of the availability record. The current status decides nothing but whether the cluster is still reacting.
 
 import { given, groupBy } from "../../kernel/objects.ts";
+import type { AvailabilityRecord, Outage, RecordedIncident, ServiceRecord } from "../availability/record.ts";
 import { baseId } from "../cib/resources.ts";
 import { needsFence } from "../status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
-import { compareNames } from "../values/text.ts";
-import { awaitsFence, type Episode, episodesOf, isReacting, type Outage } from "./episodes.ts";
-import { evidenceOf } from "./evidence.ts";
-import { incidentId } from "./ids.ts";
-import { coveredMs, endOf, without } from "./periods.ts";
-import type { AffectedResource, Downtime, Fault, HistoryEvent, Incident, Period, Phase, Step } from "./types.ts";
+import { bySeverity, longestOf, phasesOf, titleOf, withWaits } from "./parts.ts";
+import { coveredMs, endOf } from "./periods.ts";
+import { StepFinder } from "./steps.ts";
+import type { AffectedResource, Downtime, HistoryEvent, Incident, Period, Step } from "./types.ts";
 
-/** Shorter pauses between steps are planning and messages. */
-const MIN_WAIT_MS = 500;
-const FAULTS_IN_TITLE = 2;
+/** With a service down, the cluster counts as reacting for this long after its last step. */
+const NEXT_STEP_MS = 5_000;
+/** The recovery of a replica leaves no mark. Its steps are looked for this long after the fault. */
+const AFTERMATH_MS = 30_000;
 
-export interface History {
-  /** Oldest first, and complete from `sinceEpochMs` on for the nodes that answered. */
-  readonly events: readonly HistoryEvent[];
-  readonly sinceEpochMs: number;
-  /** Read after the events. */
-  readonly status: Pick<ClusterStatus, "epochMs" | "fencingHistory" | "nodes" | "quorum" | "resources">;
-}
+type Status = Pick<ClusterStatus, "epochMs" | "fencingHistory" | "nodes" | "quorum" | "resources">;
 
 interface Present {
   readonly epochMs: number;
   readonly isQuorate: boolean;
   readonly unclean: ReadonlySet<string>;
-  readonly primitives: ReadonlyMap<string, ResourceStatus>;
+  /** The resources with an operation under way. */
+  readonly busy: ReadonlySet<string>;
+  readonly steps: StepFinder;
 }
 
-/** Newest first. */
-export function incidentsOf({ events, sinceEpochMs, status }: History): Incident[] {
-  const fences = status.fencingHistory.filter(({ epochMs }) => epochMs >= sinceEpochMs);
+interface Affected {
+  readonly service: ServiceRecord;
+  readonly outage: Outage;
+}
+
+/** Newest first. `events`: oldest first. */
+export function incidentsOf(record: AvailabilityRecord, events: readonly HistoryEvent[], status: Status): Incident[] {
   const present = {
     epochMs: status.epochMs,
     isQuorate: status.quorum.quorate,
     unclean: new Set(status.nodes.filter(needsFence).map(({ name }) => name)),
-    primitives: new Map(status.resources.flatMap(primitivesOf).map((one) => [one.id, one])),
+    busy: new Set(status.resources.flatMap(busyIds)),
+    steps: new StepFinder(events, status.fencingHistory, status.epochMs),
   };
-  return episodesOf(evidenceOf(events, fences))
-    .flatMap((episode) => incidentOf(episode, present) ?? [])
+  const all = record.services.flatMap((service) => service.outages.map((outage) => ({ service, outage })));
+  const affected = groupBy(all, ({ outage }) => outage.incident);
+
+  return record.incidents
+    .map((incident, at) => incidentOf(incident, affected.get(incident.id) ?? [], record.incidents[at + 1], present))
     .reverse();
 }
 
-function primitivesOf(resource: ResourceStatus): ResourceStatus[] {
-  return resource.kind === "primitive" ? [resource] : resource.members.flatMap(primitivesOf);
+function busyIds({ id, activities, members }: ResourceStatus): string[] {
+  return [...(activities.some(({ pending }) => pending !== undefined) ? [id] : []), ...members.flatMap(busyIds)];
 }
 
-function incidentOf(episode: Episode, present: Present): Incident | undefined {
-  const { faults, losses } = episode;
-  const [cause] = faults;
-  if (cause === undefined) return undefined;
-  const unfenced = losses.filter((loss) => loss.state === "lost" && present.unclean.has(loss.node));
-  const lacksQuorum = episode.noQuorum !== undefined && !present.isQuorate;
-  const isWorking = isReacting(episode, present.epochMs);
-  const resources = [...groupBy(episode.outages, ({ resource }) => resource).values()]
-    .flatMap((outages) => resourceOf(outages, present, isWorking) ?? [])
+function incidentOf(
+  recorded: RecordedIncident,
+  affected: readonly Affected[],
+  next: RecordedIncident | undefined,
+  present: Present,
+): Incident {
+  const { id, faults, lastEpochMs } = recorded;
+  const resources = [...groupBy(affected, ({ service }) => service)]
+    .map(([service, own]) =>
+      resourceOf(
+        service,
+        own.map(({ outage }) => outage),
+        present.epochMs,
+      ),
+    )
     .sort(bySeverity);
-  const isComplete = episode.isRecorded && episode.hasGap !== true && losses.every(({ isAssessed }) => isAssessed);
+  const involved = new Set([...resources.map((one) => one.id), ...faults.flatMap(({ resource }) => resource ?? [])]);
+
+  const isDown = resources.some(({ outcome }) => outcome === "down");
+  const aftermathEpochMs = Math.min(lastEpochMs + AFTERMATH_MS, next?.faults[0]?.epochMs ?? present.epochMs);
+  const untilEpochMs = isDown ? present.epochMs : resources.length > 0 ? lastEpochMs : aftermathEpochMs;
+  const found = present.steps.of({ faults, resources: involved, untilEpochMs });
+
+  const unfenced = recorded.unaccounted.filter((node) => present.unclean.has(node));
+  const lacksQuorum = !present.isQuorate && next === undefined && (isDown || recorded.unaccounted.length > 0);
   const isBlocked =
-    lacksQuorum ||
-    unfenced.some(
-      (loss) => awaitsFence(loss) && faults.some(({ kind, node }) => kind === "fence-failed" && node === loss.node),
-    );
-  const isRecovering = isWorking || unfenced.some(awaitsFence);
-  const outcome = isBlocked ? "blocked" : isRecovering ? "recovering" : outcomeOf(resources, isComplete);
-  const isOpen = isBlocked || isRecovering || outcome === "down";
-  const lasts = ({ kind, node }: Step): boolean =>
-    kind === "no-quorum" ? lacksQuorum : kind === "fence" ? isWorking || present.unclean.has(node ?? "") : isOpen;
-  const periods = resources.flatMap((resource) => resource.periods);
-  const steps = withWaits(
-    relatedSteps(episode, cause).map((step) => stepAt(step, lasts(step), present.epochMs)),
-    periods,
+    lacksQuorum || faults.some(({ kind, node = "" }) => kind === "fence-failed" && unfenced.includes(node));
+  const lastStepEpochMs = found.reduce(
+    (last, step) => (step.outcome === "pending" ? last : Math.max(last, endOf(step))),
+    lastEpochMs,
   );
-  const all: readonly Period[] = [{ startEpochMs: cause.epochMs }, ...steps, ...periods];
-  const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), cause.epochMs);
-  const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : 0);
-  const [longestStep] = steps
-    .filter(({ durationMs = 0 }) => durationMs > 0)
-    .sort((a, b) => (b.durationMs ?? 0) - (a.durationMs ?? 0));
+  const isBusy = untilEpochMs === present.epochMs && [...involved].some((one) => present.busy.has(baseId(one)));
+  const isRecovering = unfenced.length > 0 || isBusy || (isDown && present.epochMs - lastStepEpochMs < NEXT_STEP_MS);
+  const isOpen = isBlocked || isRecovering || isDown;
+
+  const periods = resources.flatMap((resource) => resource.periods);
+  const certain = affected.map(({ outage }) => certainPeriod(outage, present.epochMs));
+  const steps = withWaits(isOpen ? found : found.map(withoutPending), certain);
+  const all = [...faults.map(({ epochMs }) => ({ startEpochMs: epochMs })), ...steps, ...periods];
+  const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), lastEpochMs);
+  const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : lastEpochMs);
+  const isUnseen = faults.some(({ kind }) => kind === "node-restarted");
+
   return {
-    id: incidentId(cause),
+    id,
     title: titleOf(faults),
     state: isOpen ? "open" : "closed",
-    outcome,
+    outcome: isBlocked ? "blocked" : isRecovering ? "recovering" : outcomeOf(resources),
     startEpochMs,
     durationMs: endMs - startEpochMs,
-    downtime: downtimeOf(resources, isComplete, isOpen),
+    downtime: downtimeOf(periods, certain, isDown ? "ongoing" : isUnseen ? "at-least" : "measured"),
     affected: resources.length,
     faults,
     steps,
     phases: phasesOf(steps),
-    ...given({ longestStep }),
+    ...given({ longestStep: longestOf(steps) }),
     resources,
-    notes: notesOf(episode, { isComplete, isWorking, lacksQuorum, unfenced: unfenced.map(({ node }) => node) }),
+    notes: notesOf(recorded, resources, unfenced, lacksQuorum),
   };
 }
 
-/** Leaves out the operations that were under way before the fault, unless the incident is about their resource. */
-function relatedSteps({ steps, faults, outages }: Episode, cause: Fault): Step[] {
-  const involved = new Set([...faults, ...outages].map(({ resource }) => resource));
-  return steps.filter(
-    ({ resource, startEpochMs }) => resource === undefined || involved.has(resource) || startEpochMs >= cause.epochMs,
+function withoutPending(step: Step): Step {
+  const { durationMs: _, ...untimed } = step;
+  return step.outcome === "pending" ? { ...untimed, outcome: "unknown" } : step;
+}
+
+/** The time in which the service was down for sure. */
+function certainPeriod({ downEpochMs, lastDownEpochMs }: Outage, nowEpochMs: number): Period {
+  return { startEpochMs: downEpochMs, durationMs: Math.max(0, (lastDownEpochMs ?? nowEpochMs) - downEpochMs) };
+}
+
+function resourceOf({ id, role }: ServiceRecord, outages: readonly Outage[], nowEpochMs: number): AffectedResource {
+  const periods = outages.map(({ lastGoodEpochMs, endEpochMs = nowEpochMs }) => ({
+    startEpochMs: lastGoodEpochMs,
+    durationMs: Math.max(0, endEpochMs - lastGoodEpochMs),
+  }));
+  const minMs = coveredMs(outages.map((outage) => certainPeriod(outage, nowEpochMs)));
+  const range = { minMs, maxMs: coveredMs(periods) };
+
+  const { end, toNode } = outages.at(-1) ?? {};
+  const outcome = end === undefined ? "down" : end === "disabled" ? end : end === "found" ? "unknown" : "recovered";
+  const nodes = given({ fromNode: outages[0]?.fromNode, toNode });
+  return { id, role, outcome, ...nodes, periods, downtimeMs: range.maxMs, range, outages };
+}
+
+function outcomeOf(resources: readonly AffectedResource[]): Incident["outcome"] {
+  const worst = (["down", "unknown", "disabled", "recovered"] as const).find((outcome) =>
+    resources.some((resource) => resource.outcome === outcome),
   );
+  return worst ?? "unaffected";
 }
 
-function bySeverity(one: AffectedResource, other: AffectedResource): number {
-  const rank = ({ outcome }: AffectedResource): number => ["down", "unknown", "disabled", "recovered"].indexOf(outcome);
-  return rank(one) - rank(other) || (other.downtimeMs ?? 0) - (one.downtimeMs ?? 0) || compareNames(one.id, other.id);
+function downtimeOf(
+  periods: readonly Period[],
+  certain: readonly Period[],
+  kind: "measured" | "ongoing" | "at-least",
+): Downtime {
+  if (periods.length === 0) return { kind: "none" };
+  const range = { minMs: coveredMs(certain), maxMs: coveredMs(periods) };
+  return { kind, durationMs: kind === "at-least" ? range.minMs : range.maxMs, range };
 }
 
-function titleOf(faults: readonly Fault[]): string {
-  // After the cause, a loss of quorum says most.
-  const leading = faults.filter(({ kind }, index) => index === 0 || kind === "quorum-lost");
-  const titles = [...new Set([...leading, ...faults].map(({ title }) => title))];
-  const more = titles.length - FAULTS_IN_TITLE;
-  return [...titles.slice(0, FAULTS_IN_TITLE), ...(more > 0 ? [`and ${more} more`] : [])].join("; ");
-}
-
-function resourceOf(outages: readonly Outage[], present: Present, isWorking: boolean): AffectedResource | undefined {
-  const [first, last] = [outages[0], outages.at(-1)];
-  if (first === undefined || last === undefined) return undefined;
-  // The status is newer than the events, so during a recovery it may show a start whose event is still to come.
-  const outcome = last.end?.outcome ?? (isWorking ? "down" : presentOutcome(last, present));
-  const periods = outages.map(({ since: { sinceMs }, end }): Period => {
-    const endMs = end === undefined ? (outcome === "down" ? present.epochMs : undefined) : end.atMs;
-    // An end before the start comes from the clocks of two coordinators.
-    const isKnown = endMs !== undefined && endMs >= sinceMs && end?.outcome !== "unknown";
-    return { startEpochMs: sinceMs, ...(isKnown ? { durationMs: endMs - sinceMs } : {}) };
-  });
-  const isMeasured = periods.every(({ durationMs }) => durationMs !== undefined) && first.isPartial !== true;
-  const downtimeMs = isMeasured ? coveredMs(periods) : undefined;
-  const nodes = { fromNode: first.node, toNode: last.end?.node };
-  return { id: last.resource, role: last.role, outcome, periods, ...given({ ...nodes, downtimeMs }) };
-}
-
-/** For an outage whose end is not on record. */
-function presentOutcome({ resource, role }: Outage, { primitives }: Present): AffectedResource["outcome"] {
-  const now = primitives.get(baseId(resource));
-  // The resources inside a bundle are not in the status, so absence does not prove a deletion.
-  if (now === undefined) return "unknown";
-  const runs = now.activities.some(
-    (one) =>
-      !one.failed &&
-      one.unclean !== true &&
-      (resource === now.id || one.instance === resource) &&
-      (role === "promoted" ? one.role === "Promoted" : one.role !== "Stopped"),
-  );
-  return runs ? "unknown" : now.disabled ? "disabled" : "down";
-}
-
-function outcomeOf(resources: readonly AffectedResource[], isComplete: boolean): Incident["outcome"] {
-  const outcomes = new Set(resources.map(({ outcome }) => outcome));
-  if (outcomes.has("down")) return "down";
-  if (outcomes.has("unknown") || !isComplete) return "unknown";
-  return outcomes.has("disabled") ? "disabled" : outcomes.has("recovered") ? "recovered" : "unaffected";
-}
-
-function downtimeOf(resources: readonly AffectedResource[], isComplete: boolean, isOpen: boolean): Downtime {
-  const periods = resources.flatMap((resource) => resource.periods);
-  const durationMs = coveredMs(periods);
-  if (resources.some(({ outcome }) => outcome === "down"))
-    return { kind: isComplete ? "ongoing" : "at-least", durationMs };
-  if (isComplete && resources.length === 0) return { kind: isOpen ? "unknown" : "none" };
-  if (isComplete && !isOpen && resources.every(({ downtimeMs }) => downtimeMs !== undefined))
-    return { kind: "measured", durationMs };
-  return durationMs > 0 ? { kind: "at-least", durationMs } : { kind: "unknown" };
-}
-
-function stepAt(step: Step, lasts: boolean, nowEpochMs: number): Step {
-  if (step.outcome !== "pending") return step;
-  return lasts ? { ...step, durationMs: Math.max(0, nowEpochMs - step.startEpochMs) } : { ...step, outcome: "unknown" };
-}
-
-/** Without them, a short start would be "the longest step" of an outage that was spent waiting for a retry or an operator. */
-function withWaits(steps: readonly Step[], outages: readonly Period[]): Step[] {
-  const waits = without(outages, steps)
-    .filter(({ durationMs }) => durationMs >= MIN_WAIT_MS)
-    .map((gap): Step => ({ kind: "wait", title: waitTitle(steps, gap), outcome: "done", ...gap }));
-  return [...steps, ...waits].sort((a, b) => a.startEpochMs - b.startEpochMs);
-}
-
-function waitTitle(steps: readonly Step[], { startEpochMs }: Period): string {
-  const fences = steps.filter((step) => step.kind === "fence" && step.startEpochMs <= startEpochMs);
-  const latest = new Map(fences.map(({ node, outcome }) => [node, outcome]));
-  const [node] = [...latest].find(([, outcome]) => outcome === "failed") ?? [];
-  return node === undefined ? "Wait, with no recorded step" : `Wait after the failed fence of ${node}`;
-}
-
-function phasesOf(steps: readonly Step[]): Phase[] {
-  return [...groupBy(steps, ({ kind }) => kind)]
-    .filter(([, same]) => same.some(({ durationMs }) => durationMs !== undefined))
-    .map(([kind, same]) => ({ kind, steps: same.length, durationMs: coveredMs(same) }))
-    .sort((a, b) => b.durationMs - a.durationMs);
-}
-
-interface Doubts {
-  readonly isComplete: boolean;
-  readonly isWorking: boolean;
-  readonly lacksQuorum: boolean;
-  readonly unfenced: readonly string[];
-}
-
-function notesOf({ steps, outages }: Episode, { isComplete, isWorking, lacksQuorum, unfenced }: Doubts): string[] {
-  const firstFailure = steps.find(({ kind, outcome }) => kind !== "fence" && outcome === "failed");
+function notesOf(
+  { faults }: RecordedIncident,
+  resources: readonly AffectedResource[],
+  unfenced: readonly string[],
+  lacksQuorum: boolean,
+): string[] {
+  const cause = resources.length === 0 ? undefined : faults[0]?.kind;
   const notes: [applies: boolean, text: string][] = [
-    [
-      !isComplete && !isWorking,
-      "It is not known which resources were affected, or not all of them. The coordinator of that time records them; it may be down, or have run an older release.",
-    ],
-    [
-      outages.some(({ isPartial }) => isPartial),
-      "A resource was already down when the coordinator changed. Since when is not on record.",
-    ],
     [unfenced.length > 0, `Not confirmed off: ${unfenced.join(", ")}. Resources may still run there.`],
     [lacksQuorum, "This node has no quorum. If another partition has it, the resources may run there."],
     [
-      outages.some(({ loss }) => loss !== undefined),
-      "Downtime counts from the node's last message. If it was only cut off or frozen, its resources may have run until it was fenced.",
+      cause === "node-lost",
+      "The longer downtime counts from the node's last message. If it was only cut off, its resources may have run until it stopped them or was fenced.",
     ],
     [
-      outages.length > 0 && firstFailure?.kind === "detection",
-      "Downtime counts from the monitor that failed. The resource may have failed up to one monitor interval earlier, or at any time while it was not monitored, as in maintenance.",
+      cause === "operation-failed" || cause === "blocked",
+      "The longer downtime counts from the last time that the resource was seen to work, the shorter from its failure.",
+    ],
+    [
+      cause === "node-restarted",
+      "The longer downtime counts from the last thing that the node recorded, which may be long before it went down.",
     ],
   ];
   return notes.filter(([applies]) => applies).map(([, text]) => text);

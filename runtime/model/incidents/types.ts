@@ -1,4 +1,7 @@
-// An incident, as `systole incident --json` prints it, and the recorded facts that it is derived from. See docs/incidents.md.
+// An incident, as `systole incident --json` prints it. See docs/incidents.md.
+
+import type { Outage, RecordedFault } from "../availability/record.ts";
+import type { DurationRange } from "../availability/totals.ts";
 
 /** An event of the history, with the nodes that recorded it. */
 export interface HistoryEvent {
@@ -29,10 +32,11 @@ export type RecoveryCode =
   | "recovery-ended";
 
 export interface Fault {
-  /** `node-fenced`: it was fenced for another reason than its loss, such as an operator's request. */
-  readonly kind: "node-lost" | "node-fenced" | "operation-failed" | "fence-failed" | "quorum-lost";
+  readonly kind: RecordedFault["kind"];
   /** When the cluster noticed it. */
   readonly epochMs: number;
+  /** It may have happened this early. */
+  readonly earliestEpochMs?: number;
   /** A few words: "n2 was lost". */
   readonly title: string;
   /** What is known of the reason. */
@@ -83,13 +87,17 @@ export interface AffectedResource {
   readonly periods: readonly Period[];
   /** The sum of the periods. Absent if one is unknown, or began earlier than is recorded. */
   readonly downtimeMs?: number;
+  /** The least and the most that it can have been down. Like `outages`, absent in an incident of an earlier release. */
+  readonly range?: DurationRange;
+  /** The entries of the availability record. Each period runs from the last good moment of one to its end. */
+  readonly outages?: readonly Outage[];
 }
 
 /** The time in which at least one resource was down. */
 export type Downtime =
   | { readonly kind: "none" | "unknown" }
-  /** `ongoing`: until now. `at-least`: a part is unknown. */
-  | { readonly kind: "measured" | "ongoing" | "at-least"; readonly durationMs: number };
+  /** `measured`: from the last good moment. `ongoing`: the same, until now. `at-least`: a part is unknown. */
+  | { readonly kind: "measured" | "ongoing" | "at-least"; readonly durationMs: number; readonly range?: DurationRange };
 
 /** The time in which at least one step of a kind was running. */
 export interface Phase {

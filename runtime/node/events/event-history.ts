@@ -36,6 +36,8 @@ export function eventFilter(query: EventQuery): (event: ClusterEvent) => boolean
 }
 
 export class EventHistory {
+  /** When an earlier incarnation last wrote an event; 0 if none has. */
+  readonly inheritedEpochMs: number;
   readonly #directory: string;
   readonly #file: string;
   readonly #older: string;
@@ -50,7 +52,9 @@ export class EventHistory {
     this.#directory = directory;
     this.#file = join(directory, FILE);
     this.#older = join(directory, OLDER_FILE);
-    this.#bytes = statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
+    const inherited = statSync(this.#file, { throwIfNoEntry: false });
+    this.inheritedEpochMs = inherited?.mtimeMs ?? 0;
+    this.#bytes = inherited?.size ?? 0;
     this.#destination = pino.destination({ dest: this.#file, sync: false, mode: 0o600, maxLength: MAX_BACKLOG_BYTES });
     this.#destination.on("error", () => {});
   }

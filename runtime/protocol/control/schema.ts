@@ -8,6 +8,7 @@
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
+import { recordSchema } from "../../model/availability/record.ts";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
@@ -274,6 +275,8 @@ export const API = {
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
   /** Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out those that are silent or too old. */
   observations: { params: empty, result: Type.Object({ observations: Type.Array(observationSchema) }, closed) },
+  /** Returns the outages of each service and their incidents, from this time on. Since feature level 6. */
+  availability: { params: Type.Object({ sinceEpochMs: Type.Number({ minimum: 0 }) }, closed), result: recordSchema },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
   /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an earlier release. */

@@ -6,6 +6,7 @@
 import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
+import { markSchema } from "../../model/availability/marks.ts";
 import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
@@ -118,6 +119,13 @@ const METHODS = {
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. Needs feature level 6. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
+  /** Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. Needs feature level 6. */
+  marks: {
+    params: { marks: Type.Array(markSchema), digest: Type.Optional(Type.Record(Type.String(), Type.Number())) },
+    result: { marks: Type.Array(markSchema) },
+    timeoutMs: 15_000,
+    isDiagnostic: true,
+  },
   /** Collects the node report: some megabytes from the disk or the journal. */
   account: { params: {}, result: { files: nodeReportSchema }, timeoutMs: 30_000, isDiagnostic: true },
 } satisfies Record<string, MethodSpec>;

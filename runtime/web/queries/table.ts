@@ -8,11 +8,12 @@ import { fencingReadiness, links, topology } from "./nodes.ts";
 import { recentEvents, stopCauses } from "./overview.ts";
 import { plugins, pluginVerification } from "./plugins.ts";
 import { failedOperations, resource } from "./resources.ts";
-import { events, incident, incidents } from "./timeline.ts";
+import { availability, events, incident, incidents, openIncidents } from "./timeline.ts";
 import { whatIf } from "./what-if.ts";
 
 export const QUERIES = {
   agents,
+  availability,
   changeDiff,
   changes,
   constraintForm,
@@ -24,6 +25,7 @@ export const QUERIES = {
   incident,
   incidents,
   links,
+  openIncidents,
   plugins,
   pluginVerification,
   propertiesForm,

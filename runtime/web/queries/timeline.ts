@@ -1,8 +1,9 @@
-// The queries of the timeline: a page of events, the list of incidents, and one incident. They carry the wording of `systole incident`.
+// The queries of the timeline: a page of events, incidents and availability. They carry the wording of the commands.
 
 import * as Type from "typebox";
-import { missingNodes } from "../../client/diagnostics/incidents.ts";
+import { missingNodes, openIncidents as readOpenIncidents } from "../../client/diagnostics/incidents.ts";
 import { given } from "../../kernel/objects.ts";
+import { formatAvailability, formatTotal, STATE_LABELS } from "../../model/availability/format.ts";
 import {
   formatDowntime,
   formatMissing,
@@ -19,6 +20,11 @@ import { shownEvent } from "../shown-event.ts";
 import { defineQuery } from "./query.ts";
 
 const PAGE_EVENTS = 300;
+const MAX_DAYS = 3_660;
+/** The periods that the page offers, and a report holds. */
+export const AVAILABILITY_DAYS = [1, 7, 30, 365] as const;
+
+export type AvailabilityDays = typeof AVAILABILITY_DAYS;
 
 const closed = { additionalProperties: false } as const;
 const name = Type.String({ minLength: 1, maxLength: 1_024 });
@@ -59,6 +65,27 @@ export const incident = defineQuery(Type.Object({ id: name }, closed), async (cl
   const found = await cluster.diagnostics.incident(id);
   return detailsOf(found.incident, found.missing);
 });
+
+export const openIncidents = defineQuery(Type.Object({}, closed), async ({ connection }) => ({
+  incidents: (await readOpenIncidents(connection)).map(summaryOf),
+}));
+
+/** Of the last `days`, the least available service first. */
+export const availability = defineQuery(
+  Type.Object({ days: Type.Integer({ minimum: 1, maximum: MAX_DAYS }) }, closed),
+  async (cluster, { days }) => {
+    const report = await cluster.diagnostics.availability({ sinceEpochMs: Date.now() - days * 86_400_000 });
+    const services = report.services.map(({ id, state, availability: share, planned, unplanned, outages }) => ({
+      id,
+      label: STATE_LABELS[state],
+      availability: formatAvailability(share),
+      planned: formatTotal(planned),
+      unplanned: formatTotal(unplanned),
+      ...given({ lastIncident: outages.findLast((outage) => outage.incident !== undefined)?.incident }),
+    }));
+    return { ...report, services };
+  },
+);
 
 export type ShownSummary = ReturnType<typeof summaryOf>;
 export type ShownIncident = ReturnType<typeof detailsOf>;

@@ -18,6 +18,8 @@ import { makePatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import type { AvailabilityRecord } from "../../../runtime/model/availability/record.ts";
+import { recordSince } from "../../../runtime/model/availability/totals.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
@@ -183,6 +185,8 @@ export class FakeNode {
       durationMs: 212,
     },
   ];
+  /** By default it begins after all events, as on a node that has just been upgraded. */
+  record: AvailabilityRecord = { sinceEpochMs: Date.now(), services: [], incidents: [] };
   readonly requests: unknown[] = [];
   readonly events = new EventLog();
   readonly plugins = new FakePlugins();
@@ -327,6 +331,7 @@ export class FakeNode {
       "web-tokens": () => ({ ...webTokens(this.cib), hasQuorum: true }),
       why: () => ({ placements: [] }),
       observations: () => ({ observations: [] }),
+      availability: ({ sinceEpochMs }) => recordSince(this.record, sinceEpochMs),
       links: () => ({ transport: "udp", nodes: [] }),
       checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),

@@ -1,11 +1,13 @@
-// `systole incident`, and how the client reads a long history.
+// `systole incident` and `systole availability`, and how the client reads a long history.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
+import { MarkSet } from "../../../runtime/model/availability/mark-set.ts";
+import { replay } from "../../../runtime/model/availability/replay.ts";
 import type { HistoryEvent } from "../../../runtime/model/incidents/types.ts";
 import { allPages } from "../../docs/pages.ts";
-import { at, LOSS, RECOVERY } from "../model/incidents/histories.ts";
+import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../model/incidents/histories.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const options = { timeout: 120_000 };
@@ -23,8 +25,39 @@ function noise(count: number): HistoryEvent[] {
   return Array.from({ length: count }, (_, index) => at(10_000 + Math.floor(index / 7), "note filler"));
 }
 
-test("an incident is printed as in the manual, and names the nodes that did not answer", options, async (t) => {
+/** It has the same loss on record, and `resource` ran on n2 for 1,000 s before. */
+async function recordingNode(t: TestContext, resource: string): Promise<FakeNode> {
   const node = await nodeWith(t, [...LOSS, ...RECOVERY]);
+  const between = (fromMs: number, toMs = fromMs) => ({
+    earliestEpochMs: START_EPOCH_MS + fromMs,
+    epochMs: START_EPOCH_MS + toMs,
+  });
+  const lost = { node: "n2", by: "n1", isQuorate: true, overdueEpochMs: START_EPOCH_MS + 11_000 } as const;
+  const marks = new MarkSet();
+  marks.add([
+    { kind: "up", resource, node: "n2", ...between(-1_000_000) },
+    { kind: "lost", ...lost, text: LOSS[0]?.text ?? "", ...between(0, 1_000) },
+    { kind: "fence", node: "n2", cause: "lost", text: "", ...between(1_010, 1_600) },
+    { kind: "up", resource, node: "n3", ...between(1_900) },
+  ]);
+  node.record = replay(marks.retained).record;
+  node.fences = [{ target: "n2", action: "off", state: "done", epochMs: START_EPOCH_MS + 1_010, durationMs: 590 }];
+  return node;
+}
+
+test("availability is shown for a period, with the incident of each outage", options, async (t) => {
+  const node = await recordingNode(t, "basket");
+  const period = "--since 2024-01-01 --until 2024-12-19T22:19:53Z";
+  const { out } = await node.run(`availability basket ${period}`, { columns: 120 });
+  assert.match(out, /^basket +up +99\.905 to 99\.985 % +300 ms to 1\.9 s \(1\) +none$/m);
+  assert.match(out, new RegExp(`^basket .* ${ID}$`, "m"));
+
+  const codeOf = async (words: string) => JSON.parse((await node.run(`availability ${words} --json`)).out).error?.code;
+  assert.deepEqual([await codeOf("nothing"), await codeOf("--since 1h --until 2h")], ["not-found", "invalid-date"]);
+});
+
+test("an incident is printed as in the manual, and names the nodes that did not answer", options, async (t) => {
+  const node = await recordingNode(t, "web");
   const { blocks = [] } = allPages().find(({ path }) => path === "docs/incidents.md") ?? {};
   const manual = blocks.find(({ language }) => language === "console")?.text.replace(/^\$.*\n/, "") ?? assert.fail();
   const { out } = await node.run(`incident ${ID}`, { columns: 100 });
@@ -35,7 +68,7 @@ test("an incident is printed as in the manual, and names the nodes that did not 
 });
 
 test(
-  "an incident is found behind several pages of events, and a history that is too long says so",
+  "an incident from before the record is found behind several pages of events, and a history that is too long says so",
   options,
   async (t) => {
     const listOf = async (events: readonly HistoryEvent[]): Promise<IncidentList> =>

@@ -1,7 +1,9 @@
-// `systole incident`: lists the incidents, or prints one.
+// `systole incident` lists the incidents, or prints one. `systole availability` sums them up for each service.
 
+import { readAvailability } from "../../../client/diagnostics/availability.ts";
 import { listIncidents, readIncident } from "../../../client/diagnostics/incidents.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
+import { renderAvailability } from "../../render/availability.ts";
 import { renderIncident, renderIncidents } from "../../render/incident.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 import { timeOf } from "../events/handlers.ts";
@@ -21,4 +23,22 @@ export async function showIncidents(io: CliIo, id: string | undefined, options: 
   }
   const found = await withClient(io, options, (client) => readIncident(client, id));
   print(found, () => renderIncident(found, options.full === true, renderOptions(io)));
+}
+
+export interface AvailabilityOptions extends SessionOptions {
+  readonly since: string;
+  readonly until?: string;
+}
+
+export async function showAvailability(
+  io: CliIo,
+  resource: string | undefined,
+  options: AvailabilityOptions,
+): Promise<void> {
+  const query = { ...timeOf(options), resource };
+  const report = await withClient(io, options, (client) => readAvailability(client, query));
+  const lines = options.json
+    ? [JSON.stringify(report)]
+    : renderAvailability(report, resource !== undefined, renderOptions(io));
+  io.out(`${lines.join("\n")}\n`);
 }

@@ -3,6 +3,7 @@
 import { ClusterActions, CreateResourceButton } from "../../actions/buttons.tsx";
 import { isNarrow } from "../../data/screen.ts";
 import { Page } from "../../ui/layout.tsx";
+import { OpenIncidents } from "../timeline/open-incidents.tsx";
 import type { ViewProps } from "../view.ts";
 import { Activity } from "./activity.tsx";
 import { GettingStarted } from "./getting-started.tsx";
@@ -36,6 +37,7 @@ export function OverviewView({ snapshot }: ViewProps) {
     >
       {isNarrow.value && problems}
       <HealthSummary snapshot={snapshot} />
+      <OpenIncidents />
       {isNew && <GettingStarted status={status} />}
       {hasProblemsFirst && !isNarrow.value && problems}
       <NodeCards snapshot={snapshot} />

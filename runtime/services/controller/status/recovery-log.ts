@@ -1,14 +1,13 @@
-// Records which resources a fault took down, and when the cluster had done all it could. Incidents are derived from these events (runtime/model/incidents/).
+// Reports as events which resources a fault took down, and when the cluster had done all it could. Nodes of earlier releases derive incidents from them.
 //
 // A lost node costs at most two events, whatever it ran. Without a fault, nothing is recorded.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { groupBy } from "../../../kernel/objects.ts";
-import { baseId } from "../../../model/cib/resources.ts";
+import { isWanted } from "../../../model/availability/wanted.ts";
 import type { RecoveryCode } from "../../../model/incidents/types.ts";
 import { Configured } from "../../../model/status/configured.ts";
-import type { ResourceStatus } from "../../../model/status/schema.ts";
 import { runToCompletion } from "../../../model/steps.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { OperationResult } from "../../messages.ts";
@@ -166,25 +165,8 @@ function roleOf(cib: Element, nodeIds: readonly string[], resource: string): num
   return healthy.some((id) => isPromotedOn(cib, id, resource)) ? PROMOTED : healthy.length > 0 ? STARTED : NONE;
 }
 
-const enabled = new WeakMap<Configured, ReadonlySet<string>>();
-
-/** Disabled or deleted. */
 function isUnwanted(resource: string, context: ControllerContext): boolean {
-  const configured = runToCompletion(Configured.of(configurationOf(context)));
-  const ids = enabled.get(configured) ?? new Set(configured.tree.flatMap(enabledIds));
-  enabled.set(configured, ids);
-  const id = baseId(resource);
-  // A bundle has implicit resources, whose ids begin with its own.
-  const isOfBundle = ({ kind, id: bundle }: ResourceStatus) =>
-    kind === "bundle" && ids.has(bundle) && id.startsWith(`${bundle}-`);
-  return !ids.has(id) && !configured.tree.some(isOfBundle);
-}
-
-/** The members of a group that follow a disabled one are stopped on purpose, too. */
-function enabledIds({ id, disabled, members }: ResourceStatus): string[] {
-  if (disabled) return [];
-  const disabledAt = members.findIndex((member) => member.disabled);
-  return [id, ...members.slice(0, disabledAt < 0 ? undefined : disabledAt).flatMap(enabledIds)];
+  return !isWanted(runToCompletion(Configured.of(configurationOf(context))), resource);
 }
 
 function downEvent(resources: readonly string[], role: number): UntimedEvent {

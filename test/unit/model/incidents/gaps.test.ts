@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { incidentsOf } from "../../../../runtime/model/incidents/incidents.ts";
+import { incidentsOf } from "../../../../runtime/model/incidents/from-events/incidents.ts";
 import type { HistoryEvent, Incident } from "../../../../runtime/model/incidents/types.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
 import { at, LOSS, RECOVERY, statusWith } from "./histories.ts";

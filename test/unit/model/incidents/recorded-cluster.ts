@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { type ClusterSetup, type TestCluster, testCluster } from "systole/testing";
-import { incidentsOf } from "../../../../runtime/model/incidents/incidents.ts";
+import { incidentsOf } from "../../../../runtime/model/incidents/from-events/incidents.ts";
 import type { Incident } from "../../../../runtime/model/incidents/types.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { mergeEvents } from "../../../../runtime/node/rpc/events.ts";

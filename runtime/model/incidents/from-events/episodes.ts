@@ -1,7 +1,8 @@
 // Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and the cluster's reaction.
 
+import { OPERATIONS } from "../parts.ts";
+import type { AffectedResource, Fault, RecoveryCode, Step } from "../types.ts";
 import type { Evidence } from "./evidence.ts";
-import type { AffectedResource, Fault, RecoveryCode, Step, StepKind } from "./types.ts";
 
 /** A fault this soon after a recovery belongs to it. It also keeps ids unique, which have whole seconds. */
 const RELAPSE_MS = 2_000;
@@ -9,18 +10,6 @@ const RELAPSE_MS = 2_000;
 const QUIET_MS = 30_000;
 /** The same while an operation or a fence is outstanding: longer than any usual timeout. */
 const PENDING_QUIET_MS = 3_600_000;
-
-const OPERATIONS: ReadonlyMap<string, readonly [kind: StepKind, verb: string]> = new Map([
-  ["start", ["start", "Start"]],
-  ["stop", ["stop", "Stop"]],
-  ["promote", ["promote", "Promote"]],
-  ["demote", ["demote", "Demote"]],
-  ["migrate_to", ["migrate", "Send"]],
-  ["migrate_from", ["migrate", "Receive"]],
-  ["reload", ["reload", "Reload"]],
-  ["reload-agent", ["reload", "Reload"]],
-  ["monitor", ["detection", "Monitor"]],
-]);
 
 /** The causes of a fence that only say how the node was lost. */
 const LOSS_CAUSES: ReadonlySet<string> = new Set(["silent", "unreachable", "restarted", "node-lost"]);

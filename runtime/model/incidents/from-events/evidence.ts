@@ -3,9 +3,9 @@
 // Every member records a loss, and both sides of a partition record the other as lost. A node that returns brings its side along, so the history contradicts
 // itself. The side that kept quorum, or that won the fence race, counts.
 
-import { given } from "../../kernel/objects.ts";
-import type { FencingRecord } from "../status/schema.ts";
-import type { HistoryEvent } from "./types.ts";
+import { given } from "../../../kernel/objects.ts";
+import type { FencingRecord } from "../../status/schema.ts";
+import type { HistoryEvent } from "../types.ts";
 
 /** Two sides notice a partition within a detection timeout of each other. The rest allows for clocks that differ. */
 const SAME_PARTITION_MS = 30_000;

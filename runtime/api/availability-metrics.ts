@@ -1,0 +1,48 @@
+// The metrics of the availability record. They are the same on every node, and survive restarts.
+
+import type { AvailabilityRecord } from "../model/availability/record.ts";
+import { availabilityOf, type ServiceAvailability } from "../model/availability/totals.ts";
+import { baseId } from "../model/cib/resources.ts";
+import { resourcePlaces } from "../model/edits/plan.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
+
+const WINDOW_DAYS = [1, 30];
+const KINDS = ["planned", "unplanned"] as const;
+
+export function availabilityMetrics(record: AvailabilityRecord, { cib, epochMs }: StatusReport) {
+  const configured = resourcePlaces(cib);
+  const windows = WINDOW_DAYS.map((days) => ({
+    window: `${days}d`,
+    services: availabilityOf(record, { sinceEpochMs: epochMs - days * 86_400_000, untilEpochMs: epochMs }).filter(
+      ({ id }) => configured.has(baseId(id)),
+    ),
+  }));
+  const each = (samples: (service: ServiceAvailability) => { labels?: object; value: number }[]) =>
+    windows.flatMap(({ window, services }) =>
+      services.flatMap((one) =>
+        samples(one).map(({ labels, value }) => ({ labels: { resource: one.id, window, ...labels }, value })),
+      ),
+    );
+
+  return [
+    {
+      name: "systole_service_down",
+      help: "1 while the service does not serve, by whether that is planned.",
+      samples: (windows[0]?.services ?? []).flatMap(({ id, state }) =>
+        KINDS.map((kind) => ({ labels: { resource: id, kind }, value: state === kind })),
+      ),
+    },
+    {
+      name: "systole_service_downtime_seconds",
+      help: "The most that the service was down in the window, by whether that was planned.",
+      samples: each((service) => KINDS.map((kind) => ({ labels: { kind }, value: service[kind].maxMs / 1_000 }))),
+    },
+    {
+      name: "systole_service_availability_ratio",
+      help: "The share of the window without unplanned downtime. The true value lies between the two bounds.",
+      samples: each(({ availability }) =>
+        Object.entries(availability).map(([bound, value]) => ({ labels: { bound }, value })),
+      ),
+    },
+  ].map((metric) => ({ ...metric, type: "gauge" as const }));
+}

@@ -1,0 +1,42 @@
+// Renders the availability of the services, and their outages.
+
+import type { AvailabilityReport } from "../../client/diagnostics/availability.ts";
+import { formatAvailability, formatTotal, STATE_LABELS } from "../../model/availability/format.ts";
+import { downtimeIn } from "../../model/availability/totals.ts";
+import { formatRange } from "../../model/incidents/format.ts";
+import { timeText } from "./incident.ts";
+import { columns, type RenderOptions, span, wrap } from "./text.ts";
+
+export function renderAvailability(report: AvailabilityReport, withOutages: boolean, options: RenderOptions): string[] {
+  const period = `from ${timeText(report.sinceEpochMs)} to ${timeText(report.untilEpochMs)}`;
+  if (report.services.length === 0) return wrap(`No service is on record ${period}.`, "", options);
+
+  const rows = report.services.map(({ id, state, availability, unplanned, planned }) => [
+    span(id),
+    span(STATE_LABELS[state].text, STATE_LABELS[state].tone),
+    ...[formatAvailability(availability), formatTotal(unplanned), formatTotal(planned)].map((text) => span(text)),
+  ]);
+  return [
+    ...wrap(`Availability ${period}`, "", options),
+    ...columns([header("SERVICE", "STATE", "AVAILABILITY", "UNPLANNED", "PLANNED"), ...rows], "  ", options),
+    ...(withOutages ? outageLines(report, options) : []),
+  ];
+}
+
+function outageLines(report: AvailabilityReport, options: RenderOptions): string[] {
+  const rows = report.services.flatMap(({ id, outages }) =>
+    outages.map((outage) => {
+      const { lastGoodEpochMs, endEpochMs, incident = "planned" } = outage;
+      const end = endEpochMs === undefined ? "still down" : timeText(endEpochMs);
+      return [id, timeText(lastGoodEpochMs), end, formatRange(downtimeIn(outage, report)), incident].map((text) =>
+        span(text),
+      );
+    }),
+  );
+  if (rows.length === 0) return [];
+  return ["", ...columns([header("SERVICE", "LAST GOOD", "UNTIL", "DOWNTIME", "INCIDENT"), ...rows], "  ", options)];
+}
+
+function header(...titles: readonly string[]) {
+  return titles.map((title) => span(title, "dim"));
+}

@@ -1,0 +1,69 @@
+// Reads the availability record, and sums it up for each service.
+
+import type { AvailabilityRecord } from "../../model/availability/record.ts";
+import { availabilityOf, type ServiceAvailability } from "../../model/availability/totals.ts";
+import { baseId, primitivesIn } from "../../model/cib/resources.ts";
+import { findResource, resourcePlaces } from "../../model/edits/plan.ts";
+import { compareNames } from "../../model/values/text.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
+import type { Connection } from "../connection.ts";
+import { queryCib } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+
+const DEFAULT_RANGE_MS = 30 * 86_400_000;
+
+export interface AvailabilityQuery {
+  /** Default: 30 days before the end. */
+  readonly sinceEpochMs?: number;
+  /** Default: now. */
+  readonly untilEpochMs?: number;
+  /** Only this resource, or its members. */
+  readonly resource?: string | undefined;
+}
+
+export interface AvailabilityReport {
+  /** Later than was asked if the record begins later. */
+  readonly sinceEpochMs: number;
+  readonly untilEpochMs: number;
+  /** The configured services that are on record, the least available first. */
+  readonly services: readonly ServiceAvailability[];
+}
+
+/** @throws SystoleError `not-found` for an unknown resource, `invalid-date` for an empty period, `node-too-old` */
+export async function readAvailability(
+  connection: Connection,
+  query: AvailabilityQuery = {},
+): Promise<AvailabilityReport> {
+  const untilEpochMs = Math.min(query.untilEpochMs ?? Number.POSITIVE_INFINITY, Date.now());
+  const wantedEpochMs = Math.max(0, query.sinceEpochMs ?? untilEpochMs - DEFAULT_RANGE_MS);
+  if (!(wantedEpochMs < untilEpochMs))
+    throw new SystoleError("invalid-date", "The period is empty. Its start must lie before its end, and in the past.");
+
+  const record = await readRecord(connection, wantedEpochMs);
+  const { cib } = await queryCib(connection);
+  const only = query.resource === undefined ? undefined : orThrow(findResource(cib, query.resource)).element;
+  const ids = new Set(only ? primitivesIn(only).map(({ attributes }) => attributes["id"]) : resourcePlaces(cib).keys());
+
+  const sinceEpochMs = Math.min(untilEpochMs, Math.max(wantedEpochMs, record.sinceEpochMs));
+  const services = availabilityOf(record, { sinceEpochMs, untilEpochMs })
+    .filter(({ id }) => ids.has(baseId(id)))
+    .sort((one, other) => one.availability.min - other.availability.min || compareNames(one.id, other.id));
+  return { sinceEpochMs, untilEpochMs, services };
+}
+
+function readRecord(connection: Connection, sinceEpochMs: number): Promise<AvailabilityRecord> {
+  return connection.call("availability", { sinceEpochMs }, { timeoutMs: QUERY_TIMEOUT_MS });
+}
+
+/** Undefined if the node runs a release that keeps none. */
+export async function readRecordIfKept(
+  connection: Connection,
+  sinceEpochMs: number,
+): Promise<AvailabilityRecord | undefined> {
+  try {
+    return await readRecord(connection, sinceEpochMs);
+  } catch (error) {
+    if (error instanceof SystoleError && error.code === "node-too-old") return undefined;
+    throw error;
+  }
+}

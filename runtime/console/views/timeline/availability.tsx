@@ -1,0 +1,82 @@
+// The availability of each service over a period that is kept in the URL.
+
+import type { QueryResult } from "../../../web/queries/table.ts";
+import type { AvailabilityDays } from "../../../web/queries/timeline.ts";
+import { useQuery } from "../../data/queries.ts";
+import { href } from "../../data/route.ts";
+import { ResourceLink, usePaged } from "../../ui/controls.tsx";
+import { setFilters } from "../../ui/filters.tsx";
+import { counted, Time } from "../../ui/format.tsx";
+import { Card, Table } from "../../ui/layout.tsx";
+import { Empty, Loaded } from "../../ui/status.tsx";
+import { StyledBadge } from "./outcome.tsx";
+import { useHistoryVersion } from "./refresh.ts";
+
+const AVAILABILITY_DAYS: AvailabilityDays = [1, 7, 30, 365];
+const DEFAULT_DAYS = 30;
+
+export function Availability({ search }: { search: URLSearchParams }) {
+  const days = AVAILABILITY_DAYS.find((one) => `${one}` === search.get("days")) ?? DEFAULT_DAYS;
+  const report = useQuery("availability", { days }, useHistoryVersion());
+  const aside = (
+    <>
+      {report.data && (
+        <span class="muted small-text">
+          Since <Time epochMs={report.data.sinceEpochMs} />
+        </span>
+      )}
+      <select
+        aria-label="Period"
+        value={days}
+        onChange={({ currentTarget }) => setFilters({ days: currentTarget.value })}
+      >
+        {AVAILABILITY_DAYS.map((one) => (
+          <option key={one} value={one}>
+            {counted(one, "day")}
+          </option>
+        ))}
+      </select>
+    </>
+  );
+  return (
+    <Card title="Availability" aside={aside} flush>
+      <Loaded of={report}>
+        {({ services }) =>
+          services.length > 0 ? (
+            <Rows services={services} />
+          ) : (
+            <Empty icon="clock" title="No service on record">
+              A service appears here once it has run.
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}
+
+function Rows({ services }: Pick<QueryResult<"availability">, "services">) {
+  const [shown, more] = usePaged(services, 5);
+  return (
+    <>
+      <Table label="Downtime by service" columns={["Service", "State", "Available", "Unplanned", "Planned"]}>
+        {shown.map(({ id, label, availability, unplanned, planned, lastIncident }) => (
+          <tr key={id}>
+            <th scope="row">
+              <ResourceLink id={id} />
+            </th>
+            <td>
+              <StyledBadge label={label} />
+            </td>
+            <td class="number">{availability}</td>
+            <td class="number">
+              {lastIncident === undefined ? unplanned : <a href={href("incidents", lastIncident)}>{unplanned}</a>}
+            </td>
+            <td class="number">{planned}</td>
+          </tr>
+        ))}
+      </Table>
+      {more}
+    </>
+  );
+}

@@ -1,0 +1,144 @@
+// Follows which instances serve, and keeps the outages of each service: the times in which none does.
+
+import { given } from "../../kernel/objects.ts";
+import { instanceKey, type MarkOf } from "./marks.ts";
+import type { Outage, ServiceRecord } from "./record.ts";
+
+/** When an instance stopped serving, and why. */
+export interface Ending {
+  readonly lastGoodEpochMs: number;
+  readonly downEpochMs: number;
+  /** Undefined if it was planned. Called only if the service goes down, so that a stop without an outage opens no incident. */
+  readonly incident: () => string | undefined;
+  /** The instance is only presumed down, because its node was lost. */
+  readonly isPresumed?: boolean;
+}
+
+interface Service extends ServiceRecord {
+  readonly outages: Outage[];
+  /** The nodes on which it serves. */
+  readonly nodes: Set<string>;
+  /** The latest over all instances that have ended. */
+  lastGoodEpochMs: number;
+}
+
+export class Outages {
+  readonly #services = new Map<string, Service>();
+  /** The outages that an instance has opened by the loss of its node, until more is known of that instance. */
+  readonly #presumed = new Map<string, { readonly node: string; readonly outage: Outage }>();
+
+  get services(): ServiceRecord[] {
+    return [...this.#services.values()].map(({ id, role, sinceEpochMs, outages }) => ({
+      id,
+      role,
+      sinceEpochMs,
+      outages,
+    }));
+  }
+
+  /** The services that a node provides. */
+  on(node: string): string[] {
+    return [...this.#services.values()].filter(({ nodes }) => nodes.has(node)).map(({ id }) => id);
+  }
+
+  serves(resource: string, node: string): boolean {
+    return this.#services.get(resource)?.nodes.has(node) === true;
+  }
+
+  open(resource: string): Outage | undefined {
+    const last = this.#services.get(resource)?.outages.at(-1);
+    return last?.end === undefined ? last : undefined;
+  }
+
+  /** Returns the outage that has ended. */
+  up(mark: MarkOf<"up">): Outage | undefined {
+    const { resource, node, epochMs, earliestEpochMs, isFound } = mark;
+    const service = this.#serviceOf(mark);
+    const outage = this.open(resource);
+    const key = instanceKey(resource, node);
+    const mayNotHaveStopped = isFound && outage !== undefined && this.#presumed.get(key)?.outage === outage;
+    this.#presumed.delete(key);
+    service.nodes.add(node);
+    if (outage === undefined) return undefined;
+
+    close(outage, epochMs, mayNotHaveStopped ? "found" : "recovered");
+    outage.lastDownEpochMs = Math.max(outage.downEpochMs, earliestEpochMs);
+    if (mayNotHaveStopped) outage.downEpochMs = outage.lastDownEpochMs;
+    outage.toNode = node;
+    return outage;
+  }
+
+  /** An instance has stopped or failed. */
+  down(mark: Pick<MarkOf<"up">, "resource" | "node" | "epochMs" | "isPromotable">, ending: Ending): void {
+    const { resource, node } = mark;
+    const service = this.#serviceOf(mark);
+    const hasServed = service.nodes.delete(node);
+    if (!ending.isPresumed) this.#confirm(instanceKey(resource, node), ending.downEpochMs);
+    if (hasServed) service.lastGoodEpochMs = Math.max(service.lastGoodEpochMs, ending.lastGoodEpochMs);
+    if (service.nodes.size > 0) return;
+
+    const before = this.open(resource);
+    if (before?.incident !== undefined) return;
+    const incident = ending.incident();
+    if (before !== undefined && incident === undefined) return;
+
+    // A fault in a planned outage makes the rest of it unplanned.
+    if (before !== undefined) close(before, mark.epochMs, "continued");
+    const previousEndMs = service.outages.at(-1)?.endEpochMs ?? service.sinceEpochMs;
+    const lastGoodEpochMs = hasServed ? Math.max(service.lastGoodEpochMs, previousEndMs) : mark.epochMs;
+    const downEpochMs = Math.max(lastGoodEpochMs, ending.downEpochMs);
+    const outage = { lastGoodEpochMs, downEpochMs, fromNode: node, ...given({ incident }) };
+    service.outages.push(outage);
+    if (ending.isPresumed) this.#presumed.set(instanceKey(resource, node), { node, outage });
+  }
+
+  /** Nothing has run on the node since this time. */
+  confirmNode(node: string, epochMs: number): void {
+    for (const [key, presumed] of this.#presumed) if (presumed.node === node) this.#confirm(key, epochMs);
+  }
+
+  /** The node was alive later than was known when its services were counted as down. */
+  heardAt(node: string, incident: string, epochMs: number): void {
+    for (const { outages } of this.#services.values()) {
+      const last = outages.findLast((outage) => outage.incident === incident);
+      if (last?.fromNode !== node) continue;
+      last.lastGoodEpochMs = Math.min(last.downEpochMs, Math.max(last.lastGoodEpochMs, epochMs));
+    }
+  }
+
+  /** The rest of an unplanned outage is planned. */
+  disable({ resource, epochMs }: MarkOf<"disabled">): void {
+    const outage = this.open(resource);
+    if (outage?.incident === undefined) return;
+    close(outage, epochMs, "disabled");
+    this.#services.get(resource)?.outages.push({ lastGoodEpochMs: epochMs, downEpochMs: epochMs });
+  }
+
+  #confirm(key: string, epochMs: number): void {
+    const outage = this.#presumed.get(key)?.outage;
+    this.#presumed.delete(key);
+    if (outage !== undefined)
+      outage.downEpochMs = Math.max(outage.lastGoodEpochMs, Math.min(outage.downEpochMs, epochMs));
+  }
+
+  #serviceOf(mark: Pick<MarkOf<"up">, "resource" | "epochMs" | "isPromotable">): Service {
+    const { resource: id, epochMs: sinceEpochMs } = mark;
+    const service = this.#services.get(id) ?? {
+      id,
+      role: "started",
+      sinceEpochMs,
+      outages: [],
+      nodes: new Set(),
+      lastGoodEpochMs: 0,
+    };
+    if (mark.isPromotable) service.role = "promoted";
+    this.#services.set(id, service);
+    return service;
+  }
+}
+
+function close(outage: Outage, epochMs: number, end: NonNullable<Outage["end"]>): void {
+  const endEpochMs = Math.max(epochMs, outage.lastGoodEpochMs);
+  const downEpochMs = Math.min(outage.downEpochMs, endEpochMs);
+  Object.assign(outage, { downEpochMs, lastDownEpochMs: endEpochMs, endEpochMs, end });
+}

@@ -1,0 +1,304 @@
+// Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of its own unless it is a consequence
+// of an earlier one.
+
+import { incidentId } from "../incidents/ids.ts";
+import type { Retained } from "./mark-set.ts";
+import type { Mark, MarkOf } from "./marks.ts";
+import { type Ending, Outages } from "./outages.ts";
+import { withoutOverruledLosses } from "./partitions.ts";
+import type { AvailabilityRecord, GrowingIncident, RecordedFault } from "./record.ts";
+
+/** Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not recovered. */
+const SAME_FAULT_MS = 2_000;
+/** The longest pause between two steps of one reaction. */
+const NEXT_STEP_MS = 5_000;
+/** The same while a service is down: a fence or a promotion may take this long before the next step. */
+const REACTION_MS = 90_000;
+
+const OPERATION_NAMES: Readonly<Record<string, string>> = {
+  start: "Start",
+  stop: "Stop",
+  promote: "Promotion",
+  demote: "Demotion",
+  migrate_to: "Migration",
+  migrate_from: "Migration",
+  monitor: "Monitor",
+  reload: "Reload",
+  "reload-agent": "Reload",
+};
+
+export interface Replayed {
+  readonly record: AvailabilityRecord;
+  readonly outages: Pick<Outages, "serves" | "open">;
+  /** When each node was last counted as lost. */
+  readonly lostEpochMs: (node: string) => number;
+}
+
+/** The latest absence of a node. */
+interface Absence {
+  readonly incident: GrowingIncident;
+  readonly noticedEpochMs: number;
+  /** When it was confirmed off, or came back from a reboot. */
+  offEpochMs?: number;
+  isOver?: boolean;
+}
+
+export function replay({ marks, sinceEpochMs = 0 }: Retained): Replayed {
+  const reader = new Reader();
+  for (const mark of withoutOverruledLosses(marks)) reader.read(mark);
+
+  const { outages, incidents, absences } = reader;
+  return {
+    record: { sinceEpochMs, services: outages.services, incidents: [...incidents.values()] },
+    outages,
+    lostEpochMs: (node) => absences.get(node)?.noticedEpochMs ?? 0,
+  };
+}
+
+class Reader {
+  readonly outages = new Outages();
+  readonly incidents = new Map<string, GrowingIncident>();
+  readonly absences = new Map<string, Absence>();
+  /** The latest incident in which each resource has failed. */
+  readonly #failures = new Map<string, GrowingIncident>();
+  /** The resources that each incident has taken down. */
+  readonly #affected = new Map<GrowingIncident, Set<string>>();
+  #latest: GrowingIncident | undefined;
+  /** Some node ran until then, and would have recorded a loss. */
+  #watchedEpochMs = 0;
+
+  read(mark: Mark): void {
+    if (mark.kind === "up") this.#touch(this.incidents.get(this.outages.up(mark)?.incident ?? ""), mark);
+    else if (mark.kind === "down") this.#down(mark);
+    else if (mark.kind === "disabled") this.outages.disable(mark);
+    else if (mark.kind === "lost") this.#lost(mark);
+    else if (mark.kind === "fence") this.#fence(mark);
+    else if (mark.kind === "started") this.#started(mark);
+    else this.#joined(mark);
+  }
+
+  // --- incidents ---
+
+  /** Adds the fault to `known`, or opens an incident. A fault that repeats is listed once. */
+  #add(fault: RecordedFault, known: GrowingIncident | undefined): GrowingIncident {
+    const id = known?.id ?? incidentId(fault);
+    const incident = this.incidents.get(id) ?? { id, faults: [], lastEpochMs: fault.epochMs, unaccounted: [] };
+    this.incidents.set(id, incident);
+    if (!incident.faults.some(({ title }) => title === fault.title)) incident.faults.push(fault);
+    this.#touch(incident, fault);
+    return incident;
+  }
+
+  #touch(incident: GrowingIncident | undefined, { epochMs }: { readonly epochMs: number }): void {
+    if (incident === undefined) return;
+    incident.lastEpochMs = Math.max(incident.lastEpochMs, epochMs);
+    this.#latest = incident;
+  }
+
+  #blame(incident: GrowingIncident, resource: string): string {
+    this.#affected.set(incident, (this.#affected.get(incident) ?? new Set<string>()).add(resource));
+    return incident.id;
+  }
+
+  #hasOpenOutage(incident: GrowingIncident): boolean {
+    for (const resource of this.#affected.get(incident) ?? [])
+      if (this.outages.open(resource)?.incident === incident.id) return true;
+    return false;
+  }
+
+  /** The incident to which the cluster was still reacting at that time. */
+  #reacting(epochMs: number): GrowingIncident | undefined {
+    const latest = this.#latest;
+    if (latest === undefined) return undefined;
+    const pauseMs = epochMs - latest.lastEpochMs;
+    return pauseMs < NEXT_STEP_MS || (pauseMs < REACTION_MS && this.#hasOpenOutage(latest)) ? latest : undefined;
+  }
+
+  #openIncident(resource: string): GrowingIncident | undefined {
+    return this.incidents.get(this.outages.open(resource)?.incident ?? "");
+  }
+
+  // --- resources ---
+
+  #down(mark: MarkOf<"down">): void {
+    const { resource, node, cause, earliestEpochMs, epochMs } = mark;
+    const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs };
+    if (cause === "failed") {
+      const incident = this.#failed(mark);
+      if (!mark.isDevice) this.outages.down(mark, { ...ending, incident: () => this.#blame(incident, resource) });
+    } else if (cause === "blocked") {
+      this.#blocked(mark);
+    } else if (this.outages.serves(resource, node)) {
+      const incident = (): string | undefined => {
+        const found = this.#causeOfStop(mark);
+        return found && this.#blame(found, resource);
+      };
+      this.outages.down(mark, { ...ending, incident });
+    } else if (this.#openIncident(resource) !== undefined) {
+      // It was presumed down with its node, and this is the node's own account.
+      this.outages.down(mark, { ...ending, incident: () => undefined });
+    }
+  }
+
+  #failed(mark: MarkOf<"down">): GrowingIncident {
+    const { resource, node, operation = "monitor", text, epochMs, earliestEpochMs } = mark;
+    const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
+    const last = this.#failures.get(resource);
+    const pauseMs = (operation === "monitor" ? epochMs : earliestEpochMs) - (last?.lastEpochMs ?? 0);
+    const isRelapse = pauseMs < (operation === "monitor" ? SAME_FAULT_MS : NEXT_STEP_MS);
+    const known = this.#openIncident(resource) ?? (isRelapse ? last : undefined);
+
+    const incident = this.#add(
+      { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource },
+      known,
+    );
+    this.#failures.set(resource, incident);
+    return incident;
+  }
+
+  /** Commits hang from the loss of a replica on, although monitors may pass until the primary notices it. */
+  #blocked(mark: MarkOf<"down">): void {
+    const { resource, node, text, epochMs, earliestEpochMs } = mark;
+    const losses = [...this.absences.values()].filter(({ isOver }) => !isOver).map(({ incident }) => incident);
+    const replica = [this.#failures.get(resource), ...losses].find(
+      (one) => one !== undefined && earliestEpochMs - (one.faults[0]?.epochMs ?? 0) < REACTION_MS && mark.isPromotable,
+    );
+    const title = `${resource} did not serve on ${node}`;
+    const fault = { kind: "blocked", epochMs, earliestEpochMs, title, text, node, resource } as const;
+    const incident = this.#add(fault, this.#openIncident(resource) ?? replica);
+
+    const lastGoodEpochMs = Math.min(earliestEpochMs, replica?.faults[0]?.earliestEpochMs ?? epochMs);
+    this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => this.#blame(incident, resource) });
+  }
+
+  /** Undefined if the stop was planned. */
+  #causeOfStop(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, cause, text, epochMs, earliestEpochMs, triggerEpochMs = 0 } = mark;
+    if (cause === "disabled") return undefined;
+    if (cause === "restarted") return this.#add(restartFault(node, mark), this.#restartIncident(mark));
+
+    const reacting = this.#reacting(earliestEpochMs);
+    if (cause === "no-quorum")
+      return this.#add(quorumFault(node, mark), reacting?.faults.some(isAboutNodes) ? reacting : undefined);
+
+    // A fault after the last change explains the stop better than that change.
+    const isConsequence = reacting?.faults.some((fault) => fault.epochMs >= triggerEpochMs) === true;
+    if (isConsequence) this.#touch(reacting, mark);
+    if (isConsequence || cause === "requested") return isConsequence ? reacting : undefined;
+    const title = `A rule stopped ${resource} on ${node}`;
+    return this.#add({ kind: "rule", epochMs, earliestEpochMs, title, text, node, resource }, undefined);
+  }
+
+  // --- nodes ---
+
+  #endServices(node: string, epochMs: number, incident: GrowingIncident, ending: Omit<Ending, "incident">): void {
+    for (const resource of this.outages.on(node))
+      this.outages.down({ resource, node, epochMs }, { ...ending, incident: () => this.#blame(incident, resource) });
+    if (!ending.isPresumed) this.outages.confirmNode(node, epochMs);
+  }
+
+  #lost(mark: MarkOf<"lost">): void {
+    const { node, by, text, epochMs, earliestEpochMs, overdueEpochMs } = mark;
+    const known = this.absences.get(node);
+    if (known !== undefined && earliestEpochMs <= (known.offEpochMs ?? 0)) {
+      // The fence or the reboot was on record first.
+      this.outages.heardAt(node, known.incident.id, earliestEpochMs);
+      return;
+    }
+
+    const isKnown = known !== undefined && !known.isOver && known.offEpochMs === undefined;
+    const together = [...this.absences.values()].find(({ incident: { faults } }) =>
+      faults.some((one) => one.kind === "node-lost" && Math.abs(one.earliestEpochMs - earliestEpochMs) < SAME_FAULT_MS),
+    );
+    const fault = { kind: "node-lost", epochMs, earliestEpochMs, title: `${node} was lost`, text, node } as const;
+    const incident = this.#add(fault, (isKnown ? known : together)?.incident);
+    if (!mark.isQuorate) this.#add(quorumFault(by, mark), incident);
+    if (isKnown) return;
+
+    this.absences.set(node, { incident, noticedEpochMs: epochMs });
+    incident.unaccounted.push(node);
+    const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: overdueEpochMs, isPresumed: true };
+    this.#endServices(node, epochMs, incident, ending);
+  }
+
+  #fence(mark: MarkOf<"fence">): void {
+    const { node, cause, text, epochMs, earliestEpochMs } = mark;
+    const last = this.absences.get(node);
+    // A node that has restarted is a member again before it is fenced for its absence.
+    const isCurrent =
+      last !== undefined && (!last.isOver || last.incident.lastEpochMs > earliestEpochMs - NEXT_STEP_MS);
+    const isSame = isCurrent && (cause === "lost" || (!last.isOver && last.offEpochMs === undefined));
+    const isUnseen = !isSame && cause === "lost";
+    const earlier = isSame ? last.incident : cause === "failure" ? this.#reacting(earliestEpochMs) : undefined;
+
+    if (mark.isFailed) {
+      const title = `Fencing of ${node} failed`;
+      this.#add({ kind: "fence-failed", epochMs, earliestEpochMs, title, text, node }, earlier);
+      return;
+    }
+
+    const lastGoodEpochMs = isUnseen ? Math.min(earliestEpochMs, this.#watchedEpochMs) : earliestEpochMs;
+    const title = `${node} had to be fenced`;
+    const fault = {
+      kind: "node-fenced",
+      epochMs: earliestEpochMs,
+      earliestEpochMs: lastGoodEpochMs,
+      title,
+      text,
+      node,
+    } as const;
+    const incident = isSame ? last.incident : this.#add(fault, isUnseen ? this.#restartIncident(fault) : earlier);
+    // The node fell silent because it was being fenced.
+    if (isSame && cause !== "lost" && last.noticedEpochMs >= earliestEpochMs)
+      incident.faults = incident.faults.map((one) => (one.kind === "node-lost" && one.node === node ? fault : one));
+
+    this.#touch(incident, mark);
+    this.#account(node);
+    this.absences.set(node, { incident, noticedEpochMs: epochMs, offEpochMs: epochMs });
+    this.#endServices(node, epochMs, incident, { lastGoodEpochMs, downEpochMs: epochMs });
+  }
+
+  #started(mark: MarkOf<"started">): void {
+    const { node, epochMs, earliestEpochMs } = mark;
+    this.#watchedEpochMs = Math.max(this.#watchedEpochMs, earliestEpochMs);
+    if (!mark.isReboot) return;
+
+    this.outages.confirmNode(node, epochMs);
+    if (this.outages.on(node).length === 0) return;
+    const incident = this.#add(restartFault(node, mark), this.#restartIncident(mark));
+    this.absences.set(node, { incident, noticedEpochMs: epochMs, offEpochMs: epochMs });
+    this.#endServices(node, epochMs, incident, { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs });
+  }
+
+  /** Nodes that were all gone at the same time, with nobody left to notice, have one fault in common. */
+  #restartIncident({ earliestEpochMs }: { readonly earliestEpochMs: number }): GrowingIncident | undefined {
+    const [cause] = this.#latest?.faults ?? [];
+    const isUnseen = cause?.kind === "node-restarted" || cause?.kind === "node-fenced";
+    return isUnseen && cause.epochMs > earliestEpochMs ? this.#latest : undefined;
+  }
+
+  #joined({ node }: MarkOf<"joined">): void {
+    const absence = this.absences.get(node);
+    if (absence !== undefined) absence.isOver = true;
+    this.#account(node);
+  }
+
+  #account(node: string): void {
+    const incident = this.absences.get(node)?.incident;
+    if (incident !== undefined) incident.unaccounted = incident.unaccounted.filter((other) => other !== node);
+  }
+}
+
+function isAboutNodes({ kind }: RecordedFault): boolean {
+  return kind === "node-lost" || kind === "quorum-lost";
+}
+
+function quorumFault(side: string, { epochMs }: Mark): RecordedFault {
+  const text = `The partition of ${side} had too few votes. Nothing is started without quorum`;
+  return { kind: "quorum-lost", epochMs, earliestEpochMs: epochMs, title: "Quorum was lost", text };
+}
+
+function restartFault(node: string, { epochMs, earliestEpochMs }: Mark): RecordedFault {
+  const text = `${node} came back without its services. No node has seen when they ended`;
+  return { kind: "node-restarted", epochMs, earliestEpochMs, title: `${node} went down unseen`, text, node };
+}

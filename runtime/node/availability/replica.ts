@@ -1,0 +1,102 @@
+// This node's copy of the availability record. It sends its new marks to the members, and compares copies with them after each change of the view.
+
+import type { Timers } from "../../kernel/driver.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { MarkSet, type Retained } from "../../model/availability/mark-set.ts";
+import type { Mark } from "../../model/availability/marks.ts";
+import { type Replayed, replay } from "../../model/availability/replay.ts";
+import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
+
+/** The first mark is sent at once. Those that follow within this time are sent together. */
+const BATCH_MS = 100;
+/** A failover goes first. */
+const COMPARE_AFTER_MS = 1_000;
+
+export interface ReplicaDeps {
+  /** The other members that keep the record. */
+  readonly peers: () => readonly NodeId[];
+  /** Resolves with undefined if the peer does not respond. */
+  readonly call: (peer: NodeId, params: RpcParams<"marks">) => Promise<RpcResult<"marks"> | undefined>;
+  readonly timers: Timers;
+  /** Called with the marks that are new to this copy. */
+  readonly onAdded: (marks: readonly Mark[]) => void;
+}
+
+export class Replica {
+  readonly #deps: ReplicaDeps;
+  readonly #marks = new MarkSet();
+  #replayed: { readonly of: Retained; readonly result: Replayed } | undefined;
+  #unsent: Mark[] = [];
+  #cancelBatch: (() => void) | undefined;
+  readonly #comparisons = new Map<NodeId, () => void>();
+  #isClosed = false;
+
+  constructor(deps: ReplicaDeps, stored: readonly Mark[]) {
+    this.#deps = deps;
+    this.#marks.add(stored);
+  }
+
+  get marks(): readonly Mark[] {
+    return this.#marks.retained.marks;
+  }
+
+  get replayed(): Replayed {
+    const { retained } = this.#marks;
+    if (this.#replayed?.of !== retained) this.#replayed = { of: retained, result: replay(retained) };
+    return this.#replayed.result;
+  }
+
+  /** Adds marks of this node. */
+  write(marks: readonly Mark[]): void {
+    for (const mark of this.#merge(marks)) this.#unsent.push(mark);
+    if (this.#cancelBatch === undefined) this.#send();
+  }
+
+  /** Takes the marks of a peer. With a digest, the peer asks for those that it may lack. */
+  serve({ marks, digest }: RpcParams<"marks">): RpcResult<"marks"> {
+    this.#merge(marks);
+    return { marks: digest === undefined ? [] : this.#marks.beyond(digest) };
+  }
+
+  viewChanged(): void {
+    for (const peer of this.#deps.peers()) this.#compareLater(peer);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelBatch?.();
+    for (const cancel of this.#comparisons.values()) cancel();
+  }
+
+  #merge(marks: readonly Mark[]): Mark[] {
+    const added = this.#isClosed ? [] : this.#marks.add(marks);
+    if (added.length > 0) this.#deps.onAdded(added);
+    return added;
+  }
+
+  #send(): void {
+    const marks = this.#unsent;
+    this.#unsent = [];
+    this.#cancelBatch = undefined;
+    if (marks.length === 0) return;
+
+    for (const peer of this.#deps.peers()) void this.#exchange(peer, { marks });
+    this.#cancelBatch = this.#deps.timers.after(BATCH_MS, () => this.#send());
+  }
+
+  #compareLater(peer: NodeId): void {
+    if (this.#isClosed || this.#comparisons.has(peer)) return;
+    const cancel = this.#deps.timers.after(COMPARE_AFTER_MS, () => {
+      this.#comparisons.delete(peer);
+      if (this.#deps.peers().includes(peer)) void this.#exchange(peer, { marks: [], digest: this.#marks.digest });
+    });
+    this.#comparisons.set(peer, cancel);
+  }
+
+  /** The channel loses a message only with a change of the view, after which the peer compares too. */
+  async #exchange(peer: NodeId, params: RpcParams<"marks">): Promise<void> {
+    const response = await this.#deps.call(peer, params);
+    if (response !== undefined) this.#merge(response.marks);
+    else if (params.digest !== undefined) this.#compareLater(peer);
+  }
+}

@@ -1,0 +1,32 @@
+// Passes what this node's own resources do to the statistics and to the availability record.
+
+import type { PluginCall, PluginOutcome } from "../services/calls.ts";
+import type { OperationResult } from "../services/messages.ts";
+import type { Statistics } from "./statistics.ts";
+
+export interface ResourceObserver {
+  result(result: OperationResult): void;
+  /** A recurring monitor has ended. Only a changed outcome is also a result. */
+  monitored(resource: string, outcome: PluginOutcome, tookMs: number): void;
+  attribute(name: string, value: string | null): void;
+}
+
+export class OwnResources {
+  observer: ResourceObserver | undefined;
+  readonly #statistics: Statistics;
+
+  constructor(statistics: Statistics) {
+    this.#statistics = statistics;
+  }
+
+  result(result: OperationResult): void {
+    this.#statistics.addResult(result);
+    this.observer?.result(result);
+  }
+
+  called(request: PluginCall, outcome: PluginOutcome, tookMs: number): void {
+    if (request.kind !== "resource-agent" || request.call.intervalMs === 0) return;
+    this.#statistics.add(request.call.resource, "monitor", tookMs);
+    this.observer?.monitored(request.call.resource.id, outcome, tookMs);
+  }
+}

@@ -1,0 +1,272 @@
+// Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes nothing.
+//
+// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members of earlier releases, and for the
+// configuration.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { instanceKey, type Mark, type MarkOf } from "../../model/availability/marks.ts";
+import type { Replayed } from "../../model/availability/replay.ts";
+import { isWanted } from "../../model/availability/wanted.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { historiesOf } from "../../model/history/entries.ts";
+import { REPORT_PREFIX, unavailableReason } from "../../model/records/resource-report.ts";
+import { Configured } from "../../model/status/configured.ts";
+import { runToCompletion } from "../../model/steps.ts";
+import { nodeState } from "../attributes/edits.ts";
+import type { FenceRecord } from "../fencer/types.ts";
+import type { ClusterEvent, OperationResult } from "../messages.ts";
+import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
+import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
+import { Triggers } from "./triggers.ts";
+
+/** Members of this feature level keep the record. */
+export const RECORD_LEVEL = 6;
+
+export interface WitnessConfig extends MemberWitnessConfig {
+  readonly self: NodeId;
+  /** When the previous incarnation is last known to have run. */
+  readonly lastRunEpochMs: number;
+  /** The record as this node has it now. */
+  readonly replayed: () => Replayed;
+}
+
+export interface ClusterState {
+  readonly cib: Element;
+  readonly standing: QuorumState | undefined;
+  readonly fencingHistory: readonly FenceRecord[];
+}
+
+interface Instance {
+  readonly resource: string;
+  readonly node: string;
+  /** It has the role that clients need. */
+  hasRole: boolean;
+  /** What the record was last told. */
+  serves: boolean;
+  /** The start of the last operation or monitor that found it serving. */
+  goodEpochMs: number | undefined;
+  /** The same for one that found it blocked. */
+  blockedEpochMs?: number | undefined;
+}
+
+type Cause = Pick<MarkOf<"down">, "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs">;
+
+export class Witness {
+  readonly #config: WitnessConfig;
+  readonly #members: MemberWitness;
+  readonly #triggers = new Triggers();
+  readonly #instances = new Map<string, Instance>();
+  /** Why resources on this node do not serve, by their base id. */
+  readonly #blocked = new Map<string, string>();
+  /** The histories of older members that have been read. */
+  readonly #read = new WeakSet<Element>();
+  /** The record at the start. Reading it for each first result would delay the start of many resources. */
+  readonly #initial: Replayed["outages"];
+  #state: ClusterState;
+  #lastCallId = 0;
+  /** This node has been asked to stop. Without quorum, the CIB does not show that. */
+  #isStopping = false;
+
+  constructor(config: WitnessConfig, cib: Element) {
+    this.#config = config;
+    this.#members = new MemberWitness(config);
+    this.#initial = config.replayed().outages;
+    this.#state = { cib, standing: undefined, fencingHistory: [] };
+  }
+
+  event(event: ClusterEvent): void {
+    this.#isStopping ||= event.code === "shutdown";
+    this.#members.event(event);
+  }
+
+  changed(state: ClusterState, epochMs: number): Mark[] {
+    const { cib, standing, fencingHistory } = state;
+    const isNew = standing !== undefined && standing !== this.#state.standing;
+    this.#state = state;
+    this.#triggers.cibChanged(cib, epochMs);
+
+    const ofMembers = isNew ? this.#members.standingChanged(standing, cib, epochMs) : [];
+    if (ofMembers.some(({ kind }) => kind === "joined"))
+      this.#triggers.set({ epochMs, isPlanned: true, text: "the return of a node" });
+    return [...ofMembers, ...this.#members.fencesChanged(fencingHistory), ...this.#olderMembers(epochMs)];
+  }
+
+  /** Of this node. A result that is sent again counts once. */
+  result(result: OperationResult): Mark[] {
+    if (result.callId <= this.#lastCallId) return [];
+    this.#lastCallId = result.callId;
+    const sighting = sightingOf(result, this.#config.name);
+    return sighting === undefined ? [] : this.#see(sighting, this.#instance(sighting, this.#initial));
+  }
+
+  /** A recurring monitor that began at this time has found the resource in this role. */
+  monitored(resource: string, role: Sighting["role"], startEpochMs: number, epochMs: number): Mark[] {
+    const instance = this.#instances.get(instanceKey(resource, this.#config.name));
+    if (!instance?.hasRole || !this.#suffices(resource, role)) return [];
+
+    if (instance.serves) instance.goodEpochMs = startEpochMs;
+    else if (this.#blocked.has(baseId(resource))) instance.blockedEpochMs = startEpochMs;
+    else return [this.#up(instance, epochMs, { earliestEpochMs: instance.blockedEpochMs ?? startEpochMs })];
+    return [];
+  }
+
+  /** An attribute of this node has been set. */
+  attribute(name: string, value: string | null, epochMs: number): Mark[] {
+    if (!name.startsWith(REPORT_PREFIX)) return [];
+    const [id, reason] = [name.slice(REPORT_PREFIX.length), unavailableReason(value)];
+    const wasBlocked = this.#blocked.has(id);
+    if (reason === undefined) this.#blocked.delete(id);
+    else this.#blocked.set(id, reason);
+    // A report is also withdrawn by a stop or a failure, so the outcome of the call has to tell.
+    if (wasBlocked === (reason !== undefined) || value === null) return [];
+
+    const isMeant = ({ resource, node, hasRole }: Instance) =>
+      hasRole && node === this.#config.name && baseId(resource) === id;
+    return [...this.#instances.values()].filter(isMeant).map((instance) => {
+      const { goodEpochMs = epochMs, blockedEpochMs = epochMs } = instance;
+      if (reason === undefined) return this.#up(instance, epochMs, { earliestEpochMs: blockedEpochMs });
+      return this.#down(instance, epochMs, { cause: "blocked", text: reason, earliestEpochMs: goodEpochMs });
+    });
+  }
+
+  /** Corrects the record where it differs from what this node knows. Call when the record and the configuration have come to rest. */
+  reconcile(epochMs: number): Mark[] {
+    if (this.#state.standing?.established !== true) return [];
+    const { record, outages, lostEpochMs } = this.#config.replayed();
+
+    // The others have counted a member as lost, and its services have run on.
+    const spokenFor = new Set([this.#config.name, ...this.#olderIds().map(this.#config.nameOf)]);
+    const found = [...this.#instances.values()]
+      .filter(({ resource, node, serves }) => serves && spokenFor.has(node) && !outages.serves(resource, node))
+      .filter(({ node }) => lostEpochMs(node) < epochMs)
+      .map((instance) => this.#up(instance, epochMs, { isFound: true }));
+
+    const isDropped = (id: string) => outages.open(id)?.incident !== undefined && !isWanted(this.#configured, id);
+    const dropped = this.#isSpeaker ? record.services.filter(({ id }) => isDropped(id)) : [];
+    const times = { earliestEpochMs: epochMs, epochMs };
+    return [...found, ...dropped.map(({ id }): Mark => ({ kind: "disabled", resource: id, ...times }))];
+  }
+
+  get #configured(): Configured {
+    const { cib } = this.#state;
+    return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
+  }
+
+  get #isSpeaker(): boolean {
+    const { standing } = this.#state;
+    const ids = standing?.view.members.filter(({ featureLevel }) => featureLevel >= RECORD_LEVEL).map(({ id }) => id);
+    return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
+  }
+
+  /** The members that this node speaks for. */
+  #olderIds(): NodeId[] {
+    const older = this.#state.standing?.view.members.filter(({ featureLevel }) => featureLevel < RECORD_LEVEL) ?? [];
+    return older.length > 0 && this.#isSpeaker ? older.map(({ id }) => id) : [];
+  }
+
+  #olderMembers(epochMs: number): Mark[] {
+    const spokenFor = this.#olderIds().map((id) => ({ id, node: this.#config.nameOf(id) }));
+    if (spokenFor.length === 0) return [];
+    // What a node ran is forgotten when it is lost.
+    for (const [key, { node }] of this.#instances)
+      if (node !== this.#config.name && !spokenFor.some((one) => one.node === node)) this.#instances.delete(key);
+
+    return spokenFor.flatMap(({ id, node }) => {
+      const unread = historiesOf(nodeState(this.#state.cib, `${id}`)).filter((history) => !this.#read.has(history));
+      const sightings = unread.flatMap((history) => recordedSighting(history, node, epochMs) ?? []);
+      for (const history of unread) this.#read.add(history);
+      return sightings.flatMap((sighting) => {
+        const known = this.#instances.get(instanceKey(sighting.resource, node));
+        const instance = known ?? this.#instance(sighting, this.#config.replayed().outages);
+        instance.goodEpochMs = sighting.startEpochMs;
+        // A failure stays in the history, so it is only news if the instance has served or tried to.
+        const isOld =
+          sighting.failure !== undefined && !instance.serves && (!known || sighting.operation === "monitor");
+        return isOld ? [] : this.#see(sighting, instance);
+      });
+    });
+  }
+
+  #instance({ resource, node }: Sighting, record: Replayed["outages"]): Instance {
+    const key = instanceKey(resource, node);
+    const serves = record.serves(resource, node);
+    const instance = this.#instances.get(key) ?? { resource, node, hasRole: serves, serves, goodEpochMs: undefined };
+    this.#instances.set(key, instance);
+    return instance;
+  }
+
+  #see(sighting: Sighting, instance: Instance): Mark[] {
+    const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
+    const [hadRole, lastGoodEpochMs] = [instance.hasRole, instance.goodEpochMs];
+    instance.hasRole = !isDevice && this.#suffices(resource, role);
+
+    if (failure !== undefined) {
+      const earliestEpochMs =
+        operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
+      const mark = this.#down(instance, epochMs, { cause: "failed", operation, text: failure, earliestEpochMs });
+      return [isDevice ? { ...mark, isDevice } : mark];
+    }
+    if (!instance.hasRole)
+      return instance.serves ? [this.#down(instance, epochMs, this.#causeOf(sighting, instance))] : [];
+
+    const reason = node === this.#config.name ? this.#blocked.get(baseId(resource)) : undefined;
+    if (reason !== undefined)
+      return hadRole && !instance.serves
+        ? []
+        : [this.#down(instance, epochMs, { cause: "blocked", text: reason, earliestEpochMs: startEpochMs })];
+    if (!instance.serves) return [this.#up(instance, epochMs, operation === "monitor" ? { isFound: true } : {})];
+    instance.goodEpochMs = startEpochMs;
+    return [];
+  }
+
+  /** Why an instance that served has lost its role without a failed operation. */
+  #causeOf({ resource, node, operation, isProbe, startEpochMs }: Sighting, { goodEpochMs }: Instance): Cause {
+    if (isProbe && goodEpochMs === undefined)
+      return { cause: "restarted", text: "", earliestEpochMs: this.#config.lastRunEpochMs };
+    if (operation === "monitor") {
+      const text = `A probe found that ${resource} had ended on ${node}`;
+      return { cause: "failed", operation, text, earliestEpochMs: goodEpochMs ?? startEpochMs };
+    }
+
+    const stop = { text: "", earliestEpochMs: startEpochMs };
+    if (!isWanted(this.#configured, resource)) return { ...stop, cause: "disabled" };
+    if (this.#isStopping && node === this.#config.name)
+      return { ...stop, cause: "requested", triggerEpochMs: startEpochMs };
+    const trigger = this.#triggers.of(startEpochMs);
+    const triggered = { ...stop, ...given({ triggerEpochMs: trigger?.epochMs }) };
+    if (this.#state.standing?.quorate === false) return { ...triggered, cause: "no-quorum" };
+    if (trigger?.isPlanned) return { ...triggered, cause: "requested" };
+
+    const why = trigger === undefined ? "by a date rule, a ticket or a promotion score" : `after ${trigger.text}`;
+    return { ...triggered, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
+  }
+
+  #suffices(resource: string, role: Sighting["role"]): boolean {
+    return role === "promoted" || (role === "started" && !this.#isPromotable(resource));
+  }
+
+  #isPromotable(resource: string): boolean {
+    return this.#configured.primitives.get(baseId(resource))?.promotable === true;
+  }
+
+  #about({ resource, node }: Instance) {
+    return { resource, node, ...given({ isPromotable: this.#isPromotable(resource) || undefined }) };
+  }
+
+  #up(instance: Instance, epochMs: number, details: Partial<Pick<MarkOf<"up">, "earliestEpochMs" | "isFound">>): Mark {
+    instance.serves = true;
+    instance.goodEpochMs = epochMs;
+    instance.blockedEpochMs = undefined;
+    return { kind: "up", ...this.#about(instance), epochMs, earliestEpochMs: epochMs, ...details };
+  }
+
+  #down(instance: Instance, epochMs: number, cause: Cause): MarkOf<"down"> {
+    instance.serves = false;
+    return { kind: "down", ...this.#about(instance), epochMs, ...cause };
+  }
+}

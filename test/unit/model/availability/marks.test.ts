@@ -1,0 +1,98 @@
+// The set of marks, and what is read from it in cases that the simulated clusters do not produce.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
+import type { Mark, MarkOf } from "../../../../runtime/model/availability/marks.ts";
+import { replay } from "../../../../runtime/model/availability/replay.ts";
+import { availabilityOf } from "../../../../runtime/model/availability/totals.ts";
+
+const at = (seconds: number, earliest = seconds) => ({ epochMs: seconds * 1_000, earliestEpochMs: earliest * 1_000 });
+const db = { resource: "db", node: "n1", isPromotable: true } as const;
+const up = (seconds: number, more: Partial<MarkOf<"up">> = {}): Mark => ({
+  kind: "up",
+  ...db,
+  ...at(seconds),
+  ...more,
+});
+const down = (cause: MarkOf<"down">["cause"], seconds: number, earliest: number): Mark => ({
+  kind: "down",
+  ...db,
+  cause,
+  text: "",
+  ...at(seconds, earliest),
+});
+const lost = (node: string, by: string, seconds: number): Mark => ({
+  kind: "lost",
+  node,
+  by,
+  text: "",
+  isQuorate: true,
+  overdueEpochMs: (seconds + 10) * 1_000,
+  ...at(seconds, seconds - 1),
+});
+
+function recordOf(...marks: readonly Mark[]) {
+  const set = new MarkSet();
+  set.add(marks);
+  return replay(set.retained).record;
+}
+
+const causesOf = ({ incidents }: ReturnType<typeof recordOf>) =>
+  incidents.map(({ faults }) => faults.map(({ kind }) => kind).join("+"));
+
+test("planned and unplanned downtime are summed apart, within the period", () => {
+  const record = recordOf(up(0), down("requested", 101, 100), up(110), down("failed", 510, 500), up(520));
+  const [whole] = availabilityOf(record, { sinceEpochMs: 0, untilEpochMs: 1_000_000 });
+  assert.deepEqual(whole?.planned, { minMs: 9_000, maxMs: 10_000, outages: 1 });
+  assert.deepEqual(whole?.unplanned, { minMs: 10_000, maxMs: 20_000, outages: 1 });
+  assert.deepEqual([whole?.availability, whole?.state], [{ min: 0.98, max: 0.99 }, "up"]);
+
+  const [part] = availabilityOf(record, { sinceEpochMs: 505_000, untilEpochMs: 515_000 });
+  assert.deepEqual(
+    [part?.planned.outages, part?.unplanned, part?.state],
+    [0, { minMs: 5_000, maxMs: 10_000, outages: 1 }, "unplanned"],
+  );
+});
+
+test("commits that hang for a lost replica count from its loss", () => {
+  const record = recordOf(up(0), lost("n2", "n1", 100), down("blocked", 112, 102), up(200));
+  assert.deepEqual(causesOf(record), ["node-lost+blocked"]);
+  assert.equal(record.services[0]?.outages[0]?.lastGoodEpochMs, 99_000);
+});
+
+test("a node that returns unfenced leaves a possible outage, and does not absorb a later fault", () => {
+  const failed: Mark = { kind: "fence", node: "n1", cause: "lost", isFailed: true, text: "", ...at(101, 100) };
+  const joined: Mark = { kind: "joined", node: "n1", by: "n2", ...at(130) };
+  const record = recordOf(
+    up(0),
+    lost("n1", "n2", 100),
+    failed,
+    joined,
+    up(131, { isFound: true }),
+    down("failed", 140, 138),
+    up(141),
+    down("rule", 150, 149),
+  );
+  assert.deepEqual(causesOf(record), ["node-lost+fence-failed", "operation-failed", "rule"]);
+  const [first] = availabilityOf(record, { sinceEpochMs: 0, untilEpochMs: 135_000 });
+  assert.deepEqual(first?.unplanned, { minMs: 0, maxMs: 32_000, outages: 1 });
+});
+
+test("copies are bounded, keep the state at their horizon, and agree whatever they got first", () => {
+  const old = up(1, { resource: "old" });
+  const marks = [
+    old,
+    ...Array.from({ length: 200 }, (_, n) => (n % 2 === 0 ? up(n * 9_000) : down("failed", n * 9_000, n * 9_000))),
+  ];
+  const [one, other] = [new MarkSet(10), new MarkSet(10)];
+  for (const mark of marks.slice(0, 195)) one.add([mark]);
+  other.add(marks.slice(100).reverse());
+  one.add(other.beyond(one.digest));
+  other.add(one.beyond(other.digest));
+
+  assert.deepEqual(one.retained, other.retained);
+  assert.deepEqual([one.retained.marks.length, one.retained.sinceEpochMs], [12, 190 * 9_000_000]);
+  assert.deepEqual(one.beyond(other.digest), []);
+  assert.ok(replay(one.retained).outages.serves("old", "n1"));
+});
