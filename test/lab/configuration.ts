@@ -14,6 +14,8 @@ export interface ConfigurationOptions {
   readonly fencing?: string;
   /** Permanent attributes of each node. */
   readonly attributes?: (node: ClusterNode) => Readonly<Record<string, string>>;
+  /** The utilization of every node. */
+  readonly capacity?: Readonly<Record<string, string>>;
 }
 
 /** <nvpair> elements with ids that begin with `owner`. */
@@ -39,13 +41,17 @@ export function configuration(
     `<primitive id="power" class="stonith" type="systole:process-power"><instance_attributes id="power-params">${power}</instance_attributes></primitive>`;
   const options = { "stonith-enabled": "true", "no-quorum-policy": "stop", ...contents.options };
   return `<configuration><crm_config><cluster_property_set id="options">${pairs("options", options)}</cluster_property_set></crm_config>
-<nodes>${cluster.nodes.map((node) => nodeElement(node, contents.attributes?.(node))).join("")}</nodes>
+<nodes>${cluster.nodes.map((node) => nodeElement(node, contents)).join("")}</nodes>
 <resources>${fencing}${contents.resources ?? dummy("app")}</resources>
 <constraints>${contents.constraints ?? ""}</constraints></configuration>`;
 }
 
-function nodeElement({ id, name }: ClusterNode, attributes?: Readonly<Record<string, string>>): string {
-  const owner = `node-${name}`;
-  const set = attributes && `<instance_attributes id="${owner}">${pairs(owner, attributes)}</instance_attributes>`;
-  return `<node id="${id}" uname="${name}">${set ?? ""}</node>`;
+function nodeElement(node: ClusterNode, { attributes, capacity }: ConfigurationOptions): string {
+  const set = (tag: string, owner: string, values: Readonly<Record<string, string>> | undefined): string =>
+    values === undefined ? "" : `<${tag} id="${owner}">${pairs(owner, values)}</${tag}>`;
+
+  const { id, name } = node;
+  const sets =
+    set("instance_attributes", `node-${name}`, attributes?.(node)) + set("utilization", `capacity-${name}`, capacity);
+  return `<node id="${id}" uname="${name}">${sets}</node>`;
 }
