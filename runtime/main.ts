@@ -419,7 +419,8 @@ async function assemble(
     self: self.id,
     version: buildVersion(),
     redact: (text) => secrets.redact(text),
-    checkHealth: async (cib) => (await Promise.all([checkMachine(config, cib), preflights.refresh()]))[0],
+    checkHealth: async (cib) =>
+      (await Promise.all([checkMachine(config, cib), preflights.refresh(), host.checkArbiter()]))[0],
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });

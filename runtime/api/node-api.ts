@@ -41,6 +41,7 @@ import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
 import { PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
+import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
 import { AgentChanges } from "./agent-changes.ts";
@@ -255,6 +256,10 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
   }
 }
 
+function withoutProgress({ isChecking: _, ...status }: ArbiterStatus): ArbiterStatus {
+  return status;
+}
+
 async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
   const ofQuorum = quorumProblems(deps).map(({ text }) => ({
@@ -363,7 +368,7 @@ export function statusOf(
     acceptsLoss: config.quorum.acceptLoss,
     alertProblems: host.alertProblems,
     fencingProblems: host.fencingProblems,
-    ...given({ arbiter: host.arbiter, precedenceProblem, advice }),
+    ...given({ arbiter: host.arbiter && withoutProgress(host.arbiter), precedenceProblem, advice }),
     ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
     longestLagMs: Math.max(0, host.longestLagMs),
     stateDirectory: config.stateDirectory,

@@ -12,6 +12,7 @@ import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
 import { logFailedRequest } from "../os/log.ts";
 import { rebootNow } from "../os/panic.ts";
+import { poll } from "../os/poll.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
@@ -270,6 +271,12 @@ export class NodeHost {
   /** Ends without a word to the peers. For a node that none of them has admitted. */
   abandon(end: NodeEnd): void {
     this.#end(end);
+  }
+
+  /** Resolves when the arbiter has been asked again. Its call has a timeout. */
+  async checkArbiter(): Promise<void> {
+    this.#driver.input({ type: "check-arbiter" });
+    await poll(() => this.stopping || this.arbiter?.isChecking !== true, { intervalMs: 20 });
   }
 
   announceRisk(change: RiskChange): void {

@@ -262,6 +262,8 @@ export type NodeInput =
       /** Is added to the current value, instead of setting `value`. */
       readonly increment?: number | undefined;
     }
+  /** Asks the arbiter now. */
+  | { readonly type: "check-arbiter" }
   /** From the readiness assessment, for the alerts. */
   | { readonly type: "risk"; readonly change: { readonly atRisk: boolean; readonly text: string } }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND). */

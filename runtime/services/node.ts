@@ -225,6 +225,9 @@ class ClusterNode implements NodeMachine {
       case "risk":
         this.#router.post({ part: "alerts", input });
         break;
+      case "check-arbiter":
+        this.#router.post({ part: "arbiter", input });
+        break;
       case "change":
         this.#change(input.request);
         break;

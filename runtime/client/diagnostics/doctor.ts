@@ -14,11 +14,10 @@ import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
+import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { clockFaults } from "../what-if/clocks.ts";
 import { mixedBuilds } from "./mixed-builds.ts";
 
-/** Nodes respond within 15 s, or not at all. */
-const TIMEOUT_MS = 30_000;
 const MAX_NAMED = 10;
 
 type HealthReports = ApiResult<"checkup">["nodes"];
@@ -39,10 +38,10 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 
 export async function checkup(connection: Connection): Promise<Checkup> {
   // First, because it renews the preflight results that the assessment reads.
-  const { nodes } = await connection.call("checkup", {}, { timeoutMs: TIMEOUT_MS });
+  const { nodes } = await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
 
-  await withAssessment(connection, await readStatus(connection, TIMEOUT_MS));
-  const status = await connection.call("status", {}, { timeoutMs: TIMEOUT_MS });
+  await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
+  const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   return { findings: healthFindings(status, nodes), readiness: status.readiness };
 }
 

@@ -11,7 +11,7 @@ import type { Observation } from "../../protocol/peer/readiness.ts";
 import type { Connection } from "../connection.ts";
 import { fencingStatus } from "../fencing.ts";
 import { queryReport } from "../session.ts";
-import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { CHECKUP_TIMEOUT_MS, QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { JoinedReport, NamedNode } from "./survivors.ts";
 import type { WhatIfReport } from "./types.ts";
 
@@ -24,12 +24,14 @@ const FAILURE_TEXTS = ["is no longer a member", " is off: "];
 export interface WhatIfOptions {
   /** Only the loss of this node. Default: of each online node. */
   readonly node?: string | undefined;
-  /** False judges fence devices by their configuration alone. Reading them takes up to a minute if one hangs. */
+  /** False judges fence devices by their configuration alone, and renews no other check. Reading them takes up to a minute if one hangs. */
   readonly readDevices?: boolean | undefined;
 }
 
 /** @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined its cluster */
 export async function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
+  if (options.readDevices !== false) await renewChecks(connection);
+
   const report = await joinedReport(connection);
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
@@ -41,6 +43,13 @@ export async function whatIf(connection: Connection, options: WhatIfOptions = {}
     readsDevices ? fencingStatus(connection) : undefined,
   ]);
   return runInSlices(predict({ report, events, observations, board }, only));
+}
+
+/** The health check makes every member repeat its preflight checks, and ask the arbiter. */
+async function renewChecks(connection: Connection): Promise<void> {
+  await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
+    if (!hasCode(error, "node-too-old")) throw error;
+  });
 }
 
 /** None from a node of an earlier release. */

@@ -39,10 +39,13 @@ export interface ArbiterStatus {
   /** The half that last got the vote. */
   readonly given?: { readonly members: readonly NodeId[]; readonly primaryNumber: number };
   readonly text: string;
+  /** A requested check has no result yet. */
+  readonly isChecking?: true;
 }
 
 export type ArbiterMonitorInput =
   | Tick
+  | { readonly type: "check-arbiter" }
   | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "wall-clock"; readonly epochMs: number }
@@ -74,6 +77,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #count = 0;
   #reachable: { readonly yes: boolean; readonly text: string } | undefined;
   #held: Lineage | undefined;
+  /** The state of a requested check. One that had begun before the request does not count. */
+  #request: "due" | "running" | undefined;
   #lastReported = "";
   #wanted: string;
   #effects: ArbiterMonitorEffect[] = [];
@@ -105,6 +110,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       votes,
       ...(reachable === undefined ? {} : { reachable: reachable.yes }),
       ...(isOurs ? { given: { members: held.members, primaryNumber: held.number } } : {}),
+      ...(this.#request === undefined ? {} : { isChecking: true }),
       text: texts.join("; "),
     };
   }
@@ -118,6 +124,9 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     switch (input.type) {
       case "tick":
         if (this.#pending === undefined && this.#nextMs !== undefined && this.#nextMs <= nowMs) this.#check(nowMs);
+        break;
+      case "check-arbiter":
+        if (this.#config.wanted?.arbiter !== undefined) this.#request = "due";
         break;
       case "standing":
         this.#setQuorumState(input.standing, nowMs);
@@ -135,6 +144,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
         this.#onResponse(input.requestId, input.outcome, nowMs);
         break;
     }
+    if (this.#request === "due" && this.#pending === undefined) this.#check(nowMs);
     return this.#effects;
   }
 
@@ -166,9 +176,11 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#nextMs = nowMs + CHECK_INTERVAL_MS;
     if (this.#config.wanted?.arbiter === undefined) {
       this.#nextMs = undefined;
+      this.#request = undefined;
       this.#revokeVote("the configuration of this node, which coordinates, names no arbiter");
       return;
     }
+    if (this.#request === "due") this.#request = "running";
     this.#pending = { kind: "look", id: this.#call({ verb: "read" }) };
   }
 
@@ -183,6 +195,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const pending = this.#pending;
     if (pending?.id !== id || pending.kind === "write") return;
     this.#pending = undefined;
+    if (this.#request === "running") this.#request = undefined;
+
     if (outcome.outcome === "error" || outcome.outcome === "timeout") {
       this.#setReachable(false, outcome.reason);
       this.#nextMs = nowMs + RETRY_MS;

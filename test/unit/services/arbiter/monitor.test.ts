@@ -250,3 +250,15 @@ test("a node whose configuration names no arbiter and whose CIB has none does no
   harness.stand(quorumState([1, 2]));
   assert.deepEqual([harness.calls.length, harness.changes, harness.watch.status], [0, 0, undefined]);
 });
+
+test("a requested check is a new call, even if one is under way", () => {
+  const harness = new Harness(cibWith("1:1 2:1 3:1 4:1"), { self: 2 });
+  harness.stand(quorumState([1, 2, 3]));
+  harness.take(harness.watch.step({ type: "check-arbiter" }, harness.nowMs));
+  const state = () => [harness.calls.length, harness.watch.status?.isChecking, harness.watch.status?.reachable];
+
+  harness.answer({ outcome: "absent" });
+  assert.deepEqual(state(), [2, true, true]);
+  harness.answer({ outcome: "timeout", reason: "No answer." });
+  assert.deepEqual(state(), [2, undefined, false]);
+});
