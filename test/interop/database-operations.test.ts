@@ -80,6 +80,8 @@ async function lostNumbers({ cluster, writer }: Site): Promise<number[]> {
 
 async function changePassword(site: Site): Promise<void> {
   const pids = () => onEveryNode(site.cluster, `head -1 ${POSTGRESQL.pidFile}`);
+  // The first commit needs only one standby. The other may still be copying.
+  await whole(site);
   const before = await pids();
 
   await follow(site, "password change");
