@@ -81,12 +81,20 @@ class Reader {
 
   /** Adds the fault to `known`, or opens an incident. A fault that repeats is listed once. */
   #add(fault: RecordedFault, known: GrowingIncident | undefined): GrowingIncident {
-    const id = known?.id ?? incidentId(fault);
+    const id = known?.id ?? this.#newId(fault);
     const incident = this.incidents.get(id) ?? { id, faults: [], lastEpochMs: fault.epochMs, unaccounted: [] };
     this.incidents.set(id, incident);
     if (!incident.faults.some(({ title }) => title === fault.title)) incident.faults.push(fault);
     this.#touch(incident, fault);
     return incident;
+  }
+
+  /** An id has whole seconds. Another fault of the same subject in that second takes the next one. */
+  #newId(fault: RecordedFault): string {
+    for (let epochMs = fault.epochMs; ; epochMs += 1_000) {
+      const id = incidentId({ ...fault, epochMs });
+      if (this.incidents.get(id)?.faults.some(({ kind }) => kind === fault.kind) ?? true) return id;
+    }
   }
 
   #touch(incident: GrowingIncident | undefined, { epochMs }: { readonly epochMs: number }): void {

@@ -55,6 +55,14 @@ test("planned and unplanned downtime are summed apart, within the period", () =>
   );
 });
 
+test("two faults of a service within one second are two incidents", () => {
+  const byRule = { ...down("rule", 10.75, 10.5), triggerEpochMs: 10_400 };
+  assert.deepEqual(causesOf(recordOf(up(0), down("failed", 10.125, 10), up(10.25), byRule)), [
+    "operation-failed",
+    "rule",
+  ]);
+});
+
 test("commits that hang for a lost replica count from its loss", () => {
   const record = recordOf(up(0), lost("n2", "n1", 100), down("blocked", 112, 102), up(200));
   assert.deepEqual(causesOf(record), ["node-lost+blocked"]);
