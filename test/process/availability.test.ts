@@ -9,6 +9,9 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
+/** A node dates the results of operations by its monotonic clock, which may be a little off the wall clock. */
+const TOLERANCE_MS = 1_000;
+
 test("the record on three nodes", async (t) => {
   const cluster = await Cluster.create(t, { losesNodes: true });
   const [one, two, three] = cluster.nodes;
@@ -40,7 +43,7 @@ test("the record on three nodes", async (t) => {
       process.kill(Number(readFileSync(pidFile, "utf8")), "SIGKILL");
       await eventually(async () => (await causes(one)).length === 1 && (await isUp()), "it has recovered");
       const { lastGoodEpochMs, downEpochMs } = (await recordOn(one)).services[0]?.outages.at(-1) ?? assert.fail();
-      assert.ok(lastGoodEpochMs <= crashEpochMs + 50 && crashEpochMs <= downEpochMs);
+      assert.ok(lastGoodEpochMs <= crashEpochMs + TOLERANCE_MS && crashEpochMs <= downEpochMs + TOLERANCE_MS);
 
       await setLink("0");
       await eventually(async () => (await causes(one)).length === 2, "the rule has stopped it");

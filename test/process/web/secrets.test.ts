@@ -16,6 +16,7 @@ const PARAMETERS = [
   {},
   { id: "switch" },
   { resource: "switch" },
+  { days: 1 },
   { kind: "fence-device" },
   { kind: "fence-device", agent: "http" },
   ...[1, 2, 3, 4, 5, 6].map((number) => ({ number })),
