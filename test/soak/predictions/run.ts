@@ -60,7 +60,11 @@ export async function runPlan(scope: Scope, plan: Plan, detectionMs: number): Pr
   if (plan.defect !== undefined) await DEFECTS[plan.defect].inject(site);
 
   const { verdict, summary } = await query<WhatIfReport>(site, `what-if ${victim.name}`);
-  const loss = await observe(site, () => cluster.powerOff(victim));
+  const loss = await observe(site, () => {
+    // The search for its other processes takes a while, in which the node would still send heartbeats.
+    cluster.signal(victim, "SIGKILL");
+    return cluster.powerOff(victim);
+  });
   outages.push(loss);
 
   // The end of a start is recorded after the client's first answer.
