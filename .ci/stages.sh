@@ -23,5 +23,8 @@ finish() {
   printf '\n== Stages\n'
   printf '%s\n' "${summary[@]}"
   printf 'total   %5d s\n' "$SECONDS"
+
+  # The output of an early stage is thousands of lines up.
+  if [ "$status" -ne 0 ]; then grep -sh . test-results/*/failures.txt; fi
   exit "$status"
 }

@@ -6,7 +6,7 @@ import { join, relative } from "node:path";
 import { bundleJobs, programOf } from "./runner/bundle.ts";
 import { type Job, jobsOf } from "./runner/jobs.ts";
 import { runPool } from "./runner/pool.ts";
-import { jobText, summarize, timesTable } from "./runner/report.ts";
+import { failureLines, jobText, summarize, timesTable } from "./runner/report.ts";
 import { type JobResult, runJob } from "./runner/run-job.ts";
 import { ROOT, SUITES, testFiles } from "./runner/suites.ts";
 
@@ -64,5 +64,6 @@ const { text, ok } = summarize(records, {
   requireAll: process.env["SYSTOLE_REQUIRE_ALL"] === "1",
   hasShared: existsSync(join(ROOT, "../shared")),
 });
+if (!ok) writeFileSync(join(resultsDirectory, "failures.txt"), `${failureLines(records).join("\n")}\n`);
 print(`\nThe run took ${Math.round(process.uptime())} s; all times are in ${relative(".", timesFile)}.\n${text}`);
 process.exitCode = ok ? 0 : 1;

@@ -42,9 +42,16 @@ function isAllowedSkip({ text = "" }: TestRecord, { requireAll, hasShared }: Ski
   return !requireAll || text.startsWith("not on this kernel: ") || (!hasShared && text.includes("../shared"));
 }
 
+/** A line for each failed test. */
+export function failureLines(records: readonly TestRecord[]): string[] {
+  return records
+    .filter(({ outcome }) => outcome === "failed")
+    .map(({ file, name, text = "" }) => `failed: ${file}: ${name}: ${oneLine(text, REASON_CHARACTERS)}`);
+}
+
 export function summarize(records: readonly TestRecord[], policy: SkipPolicy): { text: string; ok: boolean } {
   const passed = records.filter(({ outcome }) => outcome === "passed");
-  const failed = records.filter(({ outcome }) => outcome === "failed");
+  const failed = failureLines(records);
   const leftOut = records.filter(({ text }) => text === LEFT_TO_FULL_RUN);
   const skipped = records.filter(({ outcome, text }) => outcome === "skipped" && text !== LEFT_TO_FULL_RUN);
   const repeats = records.filter(({ outcome, text }) => outcome === "noted" && text?.startsWith("repeated: "));
@@ -57,7 +64,7 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
     "",
     ...repeats.map(({ file, text }) => `${text} (${file})`),
     ...skipped.map(({ file, name, text }) => `skipped: ${file}: ${name}: ${text}`),
-    ...failed.map(({ file, name, text = "" }) => `failed: ${file}: ${name}: ${oneLine(text, REASON_CHARACTERS)}`),
+    ...failed,
   ];
   if (refused.length > 0)
     lines.push(`SYSTOLE_REQUIRE_ALL=1 forbids ${refused.length} of these skips. Install what is missing.`);

@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { jobsOf } from "../../runner/jobs.ts";
 import { summarize } from "../../runner/report.ts";
@@ -45,11 +48,16 @@ test("every file is in one job, and in a suite that CI runs", () => {
   assert.deepEqual(forgotten, []);
 });
 
-test("a failed stage fails CI, and the later stages still run", () => {
-  const run = (stages: string) => spawnSync("bash", ["-c", `. .ci/stages.sh; ${stages}; finish`], { cwd: ROOT });
+test("a failed stage fails CI, the later stages still run, and the last line names the failed test", (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), "stages-"));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  mkdirSync(join(cwd, "test-results/first"), { recursive: true });
+  writeFileSync(join(cwd, "test-results/first/failures.txt"), "failed: a.test.ts\n");
+  const run = (stages: string) => spawnSync("bash", ["-c", `. "$0/.ci/stages.sh"; ${stages}; finish`, ROOT], { cwd });
+
   const failed = run("stage first false; stage second echo reached");
 
   assert.equal(failed.status, 1);
-  assert.match(String(failed.stdout), /^reached$/m);
+  assert.match(String(failed.stdout), /^reached$.*^failed: a\.test\.ts\n$/ms);
   assert.equal(run("stage first true; skip second reason").status, 0);
 });
