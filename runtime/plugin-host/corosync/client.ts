@@ -27,6 +27,8 @@ const TRACK = 3;
 const INFO_BYTES = 292;
 /** Corosync sends no notification when a quorum device gives or withdraws its vote while quorum stays. */
 const VOTES_POLL_MS = 5_000;
+/** With such a device. Until the next poll, a failover that needs its vote is predicted wrongly. */
+const DEVICE_POLL_MS = 200;
 /** Events dispatched per event loop turn. */
 const MAX_EVENTS_PER_TURN = 64;
 /** Connections are cut if the daemon does not confirm their closing in time. */
@@ -99,6 +101,7 @@ class Membership implements CorosyncGroup {
   #readingVotes: Promise<void> | undefined;
   #votesOutdated = false;
   #reportedVotes = "";
+  #poll: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(libraries: Libraries, receive: (event: CorosyncEvent) => void, warn: (text: string) => void) {
@@ -130,8 +133,6 @@ class Membership implements CorosyncGroup {
       // The votes must precede the first quorum event.
       this.#votesOutdated = true;
       await this.#readVotes();
-      const poll = setInterval(() => this.#refreshVotes(), VOTES_POLL_MS).unref();
-      this.#watches.push(() => clearInterval(poll));
     }
     this.#queue = new SendQueue((bytes) => this.#put(connection, bytes), this.#warn);
     const first = new Promise<CorosyncEvent>((resolve) => {
@@ -204,6 +205,7 @@ class Membership implements CorosyncGroup {
   }
 
   async #readVotes(): Promise<void> {
+    let pollMs = VOTES_POLL_MS;
     while (this.#votesOutdated && this.#votes !== undefined && this.#closing === undefined) {
       this.#votesOutdated = false;
       const { handle } = this.#votes;
@@ -218,8 +220,12 @@ class Membership implements CorosyncGroup {
       const text = JSON.stringify(votes);
       if (text !== this.#reportedVotes) this.#emit({ type: "votes", votes });
       this.#reportedVotes = text;
+      pollMs = votes.device === undefined ? VOTES_POLL_MS : DEVICE_POLL_MS;
     }
     this.#readingVotes = undefined;
+
+    clearTimeout(this.#poll);
+    if (this.#closing === undefined) this.#poll = setTimeout(() => this.#refreshVotes(), pollMs).unref();
   }
 
   send(bytes: Uint8Array): void {
@@ -241,6 +247,7 @@ class Membership implements CorosyncGroup {
 
   async #close(): Promise<void> {
     this.#queue?.close();
+    clearTimeout(this.#poll);
     for (const stop of this.#watches) stop();
     const timer = setTimeout(cutConnections, CLOSE_TIMEOUT_MS);
     await this.#readingVotes;
