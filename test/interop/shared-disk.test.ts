@@ -2,43 +2,18 @@
 // its own message.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { Cluster, configuration, dummy, pairs } from "../lab/cluster.ts";
+import { runSync } from "../lab/command.ts";
 import { resettingMachines } from "../lab/machine.ts";
 import { requires } from "../lab/requires.ts";
+import { makeSharedDisk, SHARED_DISK } from "../lab/shared-disk.ts";
 import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
-const SIZE = 1_048_576;
-
-function run(program: string, ...args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });
-  assert.equal(status, 0, `${program} ${args.join(" ")}: ${stderr}`);
-  return stdout;
-}
-
-/** A loop device that lasts until the test ends. */
-function makeDisk(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), "systole-disk-"));
-  const file = join(directory, "disk");
-  writeFileSync(file, "");
-  truncateSync(file, SIZE);
-  const device = run("losetup", "--find", "--show", file).trim();
-  t.after(() => {
-    spawnSync("losetup", ["--detach", device]);
-    rmSync(directory, { recursive: true, force: true });
-  });
-  run("sbd", "-d", device, "create");
-  return device;
-}
-
 test("sbd resets one of two nodes and its service fails over; sbd reads what Systole writes", {
-  skip: requires("namespaces", "loop devices", { sbd: "sbd" }),
+  skip: requires("namespaces", ...SHARED_DISK),
 }, async (t) => {
-  const disk = makeDisk(t);
+  const disk = makeSharedDisk(t);
   const cluster = await Cluster.create(t, {
     nodes: 2,
     losesNodes: true,
@@ -62,13 +37,13 @@ test("sbd resets one of two nodes and its service fails over; sbd reads what Sys
   const constraints = `<rsc_location id="prefer" rsc="app" node="${second.name}" score="50"/>`;
   await cluster.give(first, configuration(cluster, { fencing, constraints, resources: dummy("app") }));
   await cluster.runs(first, "app", (on) => on === second.name);
-  const slots = () => run("sbd", "-d", disk, "list");
+  const slots = () => runSync(["sbd", "-d", disk, "list"]);
   await cluster.until("both nodes have a slot", () =>
     /\tn1\tclear/.test(slots()) && /\tn2\tclear/.test(slots()) ? true : undefined,
   );
   await waitForWatchdogs(cluster);
 
-  run("sbd", "-d", disk, "message", second.name, "reset");
+  runSync(["sbd", "-d", disk, "message", second.name, "reset"]);
   await cluster.runs(first, "app", (on) => on === first.name);
   assert.notEqual(watchdogs.get(second.name)?.resetMs, undefined);
   assert.equal(watchdogs.get(first.name)?.resetMs, undefined);

@@ -48,6 +48,8 @@ export type Place = ClusterNode | "client";
 
 export interface ClusterOptions<Kind extends Machine = Machine> {
   readonly nodes?: number;
+  /** The votes of each node, instead of `nodes` with one each. */
+  readonly votes?: readonly number[];
   /** Prefix of the node names, before the id. Defaults to "n". */
   readonly prefix?: string;
   /** Use the short detection timeout, for tests that kill, freeze or partition nodes. */
@@ -68,6 +70,8 @@ export interface ClusterOptions<Kind extends Machine = Machine> {
 export class Cluster<Kind extends Machine = Machine> {
   readonly directory: string;
   readonly nodes: readonly ClusterNode[];
+  /** Empty if the test has set none. */
+  readonly votes: readonly number[];
   readonly watch: ClusterWatch;
   readonly networks: Network | undefined;
   readonly machines: readonly Kind[];
@@ -79,7 +83,8 @@ export class Cluster<Kind extends Machine = Machine> {
   private constructor(directory: string, port: number, machineOf: Machines<Kind>, options: ClusterOptions) {
     this.directory = directory;
     this.port = port;
-    const count = options.nodes ?? 3;
+    this.votes = options.votes ?? [];
+    const count = options.votes?.length ?? options.nodes ?? 3;
     this.networks = options.networks === true ? new Network(count) : undefined;
     this.nodes = Array.from({ length: count }, (_, index) => describeNode(directory, options.prefix ?? "n", index + 1));
     this.machines = this.nodes.map((node) => machineOf(node, this.networks));
@@ -123,7 +128,7 @@ export class Cluster<Kind extends Machine = Machine> {
   configure(node: ClusterNode, changes: Readonly<Record<string, unknown>> = {}): void {
     const config = {
       node: node.name,
-      nodes: this.nodes.map(({ id, name }) => ({ id, name, links: this.#links(id) })),
+      nodes: this.nodes.map(({ id, name }) => ({ id, name, links: this.#links(id), votes: this.votes[id - 1] })),
       keyFile: join(this.directory, "cluster.key"),
       stateDirectory: join(node.directory, "state"),
       socket: node.socketPath,

@@ -1,34 +1,47 @@
 // The kinds of cluster that the campaign builds.
 
-import type { Random } from "../../../runtime/sim/random.ts";
+/** `levels`: a power switch first, and the watchdog if that fails. `disk`: watchdogs and a shared disk. `storage`: keys, as with `fence_scsi`. */
+export const FENCING_KINDS = ["power", "watchdog", "levels", "disk", "storage", "disabled"] as const;
+export type Fencing = (typeof FENCING_KINDS)[number];
 
-/** With the number of nodes. */
-export const QUORUM_MODES = { majority: 3, "two-node": 2, arbiter: 2, "tie-breaker": 4 } as const;
-type Quorum = keyof typeof QUORUM_MODES;
+interface QuorumMode {
+  /** Of each node. */
+  readonly votes: readonly number[];
+  /** The kinds that the manual allows with it. */
+  readonly fencing: readonly Fencing[];
+}
 
-/** `levels`: a power switch first, and the watchdog if that fails. */
-type Fencing = "power" | "watchdog" | "levels" | "disabled";
+export const QUORUM_MODES = {
+  majority: { votes: [1, 1, 1], fencing: FENCING_KINDS },
+  weighted: { votes: [1, 3, 1], fencing: FENCING_KINDS },
+  "two-node": { votes: [1, 1], fencing: ["power", "disk", "storage"] },
+  arbiter: { votes: [1, 1], fencing: FENCING_KINDS },
+  "tie-breaker": { votes: [1, 1, 1, 1], fencing: FENCING_KINDS },
+  corosync: { votes: [1, 1, 1], fencing: FENCING_KINDS },
+  "corosync-two-node": { votes: [1, 1], fencing: ["power", "disk", "storage"] },
+  "corosync-device": { votes: [1, 1], fencing: ["power", "storage", "disabled"] },
+} as const satisfies Record<string, QuorumMode>;
+export type Quorum = keyof typeof QUORUM_MODES;
 
-export interface Layout {
+export const AGENTS = ["nginx", "process", "redis"] as const;
+export type Agent = (typeof AGENTS)[number];
+
+export interface Modes {
   readonly quorum: Quorum;
   readonly fencing: Fencing;
-  /** The agent that runs the web server. */
-  readonly agent: "nginx" | "process";
-  /** The id of the node that runs it, and is lost. */
-  readonly victim: number;
 }
 
-/** Two nodes without an arbiter are safe only with a power switch. */
-function fencingModes(quorum: Quorum): readonly Fencing[] {
-  return quorum === "two-node" ? ["power"] : ["power", "watchdog", "levels", "disabled"];
+export interface Layout extends Modes {
+  /** The agent that runs the service. */
+  readonly agent: Agent;
+  /** The id of the node that serves first. */
+  readonly home: number;
 }
 
-export function drawLayout(random: Random): Layout {
-  const quorum = random.pick(Object.keys(QUORUM_MODES) as Quorum[]);
-  return {
-    quorum,
-    fencing: random.pick(fencingModes(quorum)),
-    agent: random.pick(["nginx", "process"] as const),
-    victim: random.integer(1, QUORUM_MODES[quorum]),
-  };
+export const ALL_MODES: readonly Modes[] = (Object.keys(QUORUM_MODES) as Quorum[]).flatMap((quorum) =>
+  QUORUM_MODES[quorum].fencing.map((fencing) => ({ quorum, fencing })),
+);
+
+export function nodeCount({ quorum }: Modes): number {
+  return QUORUM_MODES[quorum].votes.length;
 }

@@ -1,61 +1,62 @@
 // `npm run soak -- predictions`: judges the readiness assessment and the availability record on random real clusters. See docs/internals/predictions-soak.md.
 
-import { numberOption } from "../../bench/options.ts";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { numberOption, textOption } from "../../bench/options.ts";
 import { requires } from "../../lab/requires.ts";
-import { withScope } from "../../scope.ts";
-import { describePlan, drawPlan } from "./plan.ts";
-import { type Result, runPlan } from "./run.ts";
+import { SHARED_DISK } from "../../lab/shared-disk.ts";
+import { describePlan, drawPlan, type Plan, SCHEDULE_LENGTH } from "./plan.ts";
+import { describeRun, judge, type Run } from "./summary.ts";
+import type { Order, Outcome } from "./worker.ts";
 
-const DEFAULT_RUNS = 60;
 /** The product's default. */
 const DETECTION_MS = 1_000;
-const MAX_FALSE_ALARM_SHARE = 0.05;
-const MAX_UNKNOWN_SHARE = 0.1;
+const WORKER = join(import.meta.dirname, "worker.ts");
+const PROGRAMS = {
+  nginx: "nginx-light",
+  arping: "iputils-arping",
+  "redis-server": "redis-server",
+  corosync: "corosync",
+  "corosync-qdevice": "corosync-qdevice",
+  "corosync-qnetd": "corosync-qnetd",
+};
 
-function describeResult({ verdict, summary, hasSurvived, outages, problems }: Result): string {
-  const durations = outages.map(({ fromEpochMs, toEpochMs }) =>
-    toEpochMs ? `${toEpochMs - fromEpochMs} ms` : "no end",
-  );
-  const isRight = verdict === (hasSurvived ? "survives" : "fails");
-  return [`${verdict}; outages: ${durations.join(", ")}`, ...(isRight ? [] : [summary]), ...problems].join("\n    ");
-}
+/** Takes plans from the queue until it is empty, or the worker has died. */
+async function runLane(queue: Plan[], detectionMs: number): Promise<Run[]> {
+  const worker = fork(WORKER);
+  const exit = once(worker, "exit").then((): Outcome => ({ error: "its process has ended" }));
 
-/** Prints the totals, and returns whether they meet the aims. */
-function judge(results: readonly Result[], broken: number): boolean {
-  const count = (matches: (result: Result) => boolean): number => results.filter(matches).length;
-  const missed = count(({ verdict, hasSurvived }) => verdict === "survives" && !hasSurvived);
-  const falseAlarms = count(({ verdict, hasSurvived }) => verdict === "fails" && hasSurvived);
-  const unknown = count(({ verdict }) => verdict === "unknown");
-  const misrecorded = count(({ problems }) => problems.length > 0);
+  const runs: Run[] = [];
+  while (worker.connected) {
+    const plan = queue.shift();
+    if (plan === undefined) break;
 
-  console.log(
-    `${results.length} runs, ${count(({ hasSurvived }) => !hasSurvived)} not survived: ${missed} wrongly "survives", ${falseAlarms} false alarms, ${unknown} unknown, ${misrecorded} with a wrong record; ${broken} more did not finish`,
-  );
-  const isPrecise =
-    falseAlarms <= MAX_FALSE_ALARM_SHARE * results.length && unknown <= MAX_UNKNOWN_SHARE * results.length;
-  return missed + misrecorded + broken === 0 && isPrecise;
+    worker.send({ seed: plan.seed, detectionMs } satisfies Order);
+    const answer = new Promise<Outcome>((resolve) => worker.once("message", resolve));
+    const run = { plan, outcome: await Promise.race([answer, exit]) };
+    console.log(describeRun(run));
+    runs.push(run);
+  }
+
+  worker.kill();
+  await exit;
+  return runs;
 }
 
 export async function predictions(options: readonly string[]): Promise<boolean> {
-  const obstacle = requires("namespaces", "overlays", { nginx: "nginx-light", arping: "iputils-arping" });
+  const obstacle = requires("namespaces", "overlays", ...SHARED_DISK, PROGRAMS);
   if (obstacle) {
     console.error(`This campaign cannot run: ${obstacle}.`);
     return false;
   }
 
   const first = numberOption(options, "seed", 1);
-  const detectionMs = numberOption(options, "detection-ms", DETECTION_MS);
-  const plans = Array.from({ length: numberOption(options, "runs", DEFAULT_RUNS) }, (_, at) => drawPlan(first + at));
+  const only = new RegExp(textOption(options, "only") ?? "");
+  const plans = Array.from({ length: numberOption(options, "runs", SCHEDULE_LENGTH) }, (_, at) => drawPlan(first + at));
+  const queue = plans.filter((plan) => only.test(describePlan(plan)));
 
-  const results: Result[] = [];
-  for (const plan of plans) {
-    try {
-      const result = await withScope((scope) => runPlan(scope, plan, detectionMs));
-      results.push(result);
-      console.log(`${describePlan(plan)}: ${describeResult(result)}`);
-    } catch (error) {
-      console.log(`${describePlan(plan)}: did not finish: ${String(error)}`);
-    }
-  }
-  return judge(results, plans.length - results.length);
+  const detectionMs = numberOption(options, "detection-ms", DETECTION_MS);
+  const lanes = Array.from({ length: numberOption(options, "parallel", 1) }, () => runLane(queue, detectionMs));
+  return judge((await Promise.all(lanes)).flat());
 }

@@ -3,13 +3,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AvailabilityReport } from "../../../runtime/client/diagnostics/availability.ts";
 import type { WhatIfReport } from "../../../runtime/client/what-if/types.ts";
+import type { Outage } from "../../../runtime/model/availability/record.ts";
 import type { Verdict } from "../../../runtime/model/status/readiness-schema.ts";
 import { eventually } from "../../eventually.ts";
 import type { Scope } from "../../scope.ts";
-import { DEFECTS } from "./defects.ts";
 import type { Plan } from "./plan.ts";
+import { longestDetectionMs } from "./quorum.ts";
 import { type ClientOutage, recordProblems } from "./record.ts";
-import { MONITOR_INTERVAL_MS, Site } from "./site.ts";
+import { Site } from "./site.ts";
 
 /** Above the default `stonith-watchdog-timeout`, with the detection before it and the retries of a failed start after it. */
 const RECOVERY_LIMIT_MS = 30_000;
@@ -17,6 +18,9 @@ const RECOVERY_LIMIT_MS = 30_000;
 const IN_FLIGHT_MS = 100;
 /** The client is served for this long before each fault. */
 const QUIET_MS = 3_000;
+/** An outage that is still open in the record after this time is judged as it is. */
+const RECORD_LIMIT_MS = 15_000;
+const POLL_INTERVAL_MS = 500;
 
 export interface Result {
   readonly verdict: Verdict;
@@ -33,8 +37,10 @@ async function query<Answer>({ cluster, witness }: Site, command: string): Promi
   return JSON.parse(out);
 }
 
-async function observe({ answersEpochMs }: Site, fault: () => Promise<unknown>): Promise<ClientOutage> {
-  const readyEpochMs = Date.now() + QUIET_MS;
+/** `sinceEpochMs`: the end of the last outage. */
+async function observe(site: Site, sinceEpochMs: number, fault: () => Promise<unknown>): Promise<ClientOutage> {
+  const { answersEpochMs } = site;
+  const readyEpochMs = Math.max(sinceEpochMs + QUIET_MS, Date.now());
   await eventually(() => (answersEpochMs.at(-1) ?? 0) > readyEpochMs, "the client is served");
 
   const beganEpochMs = Date.now();
@@ -47,29 +53,36 @@ async function observe({ answersEpochMs }: Site, fault: () => Promise<unknown>):
   return { fromEpochMs, toEpochMs: firstAfter() };
 }
 
+/** The client is served before the start has ended, and so before the record has the end of the outage. */
+async function recordedOutages(site: Site, loss: ClientOutage): Promise<Outage[]> {
+  const deadlineMs = performance.now() + RECORD_LIMIT_MS;
+  for (;;) {
+    const { services } = await query<AvailabilityReport>(site, "availability");
+    const outages = services.flatMap((service) => service.outages);
+
+    const isOver = outages.every(({ endEpochMs }) => endEpochMs !== undefined);
+    const hasLoss = outages.some(({ endEpochMs = 0 }) => endEpochMs > loss.fromEpochMs);
+    if (loss.toEpochMs === undefined || (isOver && hasLoss) || performance.now() > deadlineMs) return outages;
+    await sleep(POLL_INTERVAL_MS);
+  }
+}
+
 export async function runPlan(scope: Scope, plan: Plan, detectionMs: number): Promise<Result> {
   const site = await Site.build(scope, plan, detectionMs);
-  const { cluster, victim, witness } = site;
+  const builtEpochMs = Date.now();
   const outages: ClientOutage[] = [];
 
   if (plan.isSequence) {
-    // The pid file names the master, which leads the process group of its workers.
-    outages.push(await observe(site, () => cluster.sh(victim, "kill -KILL -- -$(cat /run/web.pid)")));
-    await cluster.runs(witness, "web", (on) => on === victim.name);
+    outages.push(await observe(site, builtEpochMs, () => site.crashServer()));
+    await site.settle();
   }
-  if (plan.defect !== undefined) await DEFECTS[plan.defect].inject(site);
+  await plan.defect?.inject(site);
 
-  const { verdict, summary } = await query<WhatIfReport>(site, `what-if ${victim.name}`);
-  const loss = await observe(site, () => {
-    // The search for its other processes takes a while, in which the node would still send heartbeats.
-    cluster.signal(victim, "SIGKILL");
-    return cluster.powerOff(victim);
-  });
+  const { verdict, summary } = await query<WhatIfReport>(site, `what-if ${site.victim.name}`);
+  const loss = await observe(site, outages[0]?.toEpochMs ?? builtEpochMs, () => site.cutPower(site.victim));
   outages.push(loss);
 
-  // The end of a start is recorded after the client's first answer.
-  await sleep(QUIET_MS);
-  const { services } = await query<AvailabilityReport>(site, "availability web");
-  const problems = recordProblems(outages, services[0]?.outages ?? [], MONITOR_INTERVAL_MS + detectionMs);
+  const maxWidthMs = site.service.monitorIntervalMs + longestDetectionMs(plan.quorum, detectionMs);
+  const problems = recordProblems(outages, await recordedOutages(site, loss), maxWidthMs);
   return { verdict, summary, hasSurvived: loss.toEpochMs !== undefined, outages, problems };
 }
