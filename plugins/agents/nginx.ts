@@ -2,7 +2,16 @@
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import { AgentError, checkAll, checkDaemon, checkFile, defineResourceAgent, type Run, Type } from "systole/sdk";
+import {
+  AgentError,
+  checkAll,
+  checkDaemon,
+  checkFile,
+  defineResourceAgent,
+  type PreflightResult,
+  type Run,
+  Type,
+} from "systole/sdk";
 import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
@@ -20,6 +29,15 @@ import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 /** Added unless the configuration has `daemon off;`. */
 const IN_FOREGROUND = ["-g", "daemon off;"];
 const DAEMON_ON = /^(?:[^#\n]*[;}])?\s*daemon\s+["']?on["']?\s*;/im;
+
+const TEST_COMMANDS = [
+  "{program} -t -q -c {configuration}",
+  "{program} -t -q -c {configuration} -g *",
+  "{program} -T -q -c {configuration}",
+];
+const FIND_SERVERS = ["-f", "^nginx:.master"];
+const WITHOUT_CHOWN = ["--inh-caps=-chown", "--bounding-set=-chown"];
+const CHOWN_REFUSED = /chown\("([^"]+)", \d+\) failed|setpriv: /;
 
 interface Parameters {
   readonly program: string;
@@ -52,15 +70,32 @@ async function checkConfiguration(
   return args;
 }
 
+/** `nginx -t` gives the temporary directories to the configuration's user. It must not take them from another server that runs here. */
+async function testConfiguration(run: Run, params: Parameters): Promise<PreflightResult> {
+  const isAlone = (await run("pgrep", FIND_SERVERS, { allowFailure: true })).code === 1;
+  const withoutChown: Run = (program, args = [], options = {}) =>
+    run("setpriv", [...WITHOUT_CHOWN, program, ...args], options);
+  const runTest = isAlone ? run : withoutChown;
+
+  const refused = await checkConfiguration(runTest, params, "start").then(() => undefined, refusedConfiguration);
+  if (refused === undefined) return await checkPorts(run, nginxBinds((await dumpConfiguration(runTest, params)) ?? ""));
+
+  const [isChown, path = "its temporary directories"] = CHOWN_REFUSED.exec(refused.notReady) ?? [];
+  if (isAlone || isChown === undefined) return refused;
+  return {
+    unknown: `A start would change the owner of ${path}, which another nginx on this node may use. If it does not, run "nginx -t" once with this configuration.`,
+  };
+}
+
 export default defineResourceAgent({
   name: "nginx",
   summary: "The web server nginx",
   parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [
-      "{program} -t -q -c {configuration}",
-      "{program} -t -q -c {configuration} -g *",
-      "{program} -T -q -c {configuration}",
+      ...TEST_COMMANDS,
+      ...TEST_COMMANDS.map((command) => `setpriv ${WITHOUT_CHOWN.join(" ")} ${command}`),
+      `pgrep ${FIND_SERVERS.join(" ")}`,
       WORKER_PERMISSIONS.run,
       CLIENTS_COMMAND,
     ],
@@ -75,8 +110,7 @@ export default defineResourceAgent({
     return checkAll(
       () => checkDaemon(ctx, params.program, ["-c", params.configuration]),
       () => checkFile(ctx, params.configuration),
-      () => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
-      async () => checkPorts(run, nginxBinds((await dumpConfiguration(run, params)) ?? "")),
+      () => testConfiguration(run, params),
     );
   },
   async start(ctx) {

@@ -31,6 +31,10 @@ export async function interpreterProblem(search: ProgramSearch): Promise<string 
   }
 }
 
+export async function isScript(file: string): Promise<boolean> {
+  return FIRST_LINE.test(await headOf(file));
+}
+
 /** Empty for a file that nobody may execute. */
 async function headOf(file: string): Promise<string> {
   if ((((await visibleFacts(file))?.mode ?? 0) & ANYBODY_MAY_EXECUTE) === 0) return "";

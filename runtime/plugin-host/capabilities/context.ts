@@ -216,7 +216,11 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
       daemon.start(program, args, await permitted(program, args, options)),
     ),
     check: guard(async (program, args = [], options = {}) =>
-      checkDaemonStart(program, await permitted(program, args, options)),
+      checkDaemonStart(program, await permitted(program, args, options), {
+        signal: lifetime.signal,
+        childEnvironment: parts.childEnvironment,
+        forResource: parts.forResource,
+      }),
     ),
     adopt: guard(() => daemon.adopt()),
     signal: guard((signal) => daemon.signal(signal)),

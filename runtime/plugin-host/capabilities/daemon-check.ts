@@ -5,7 +5,8 @@ import { type DaemonOptions, isAgentError, type NotReady, type PreflightResult }
 import { visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findProgram } from "../../os/programs/find-program.ts";
-import { interpreterProblem } from "../../os/programs/interpreter.ts";
+import { interpreterProblem, isScript } from "../../os/programs/interpreter.ts";
+import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { startWith } from "../../os/programs/user.ts";
 
 function missing(path: string, notReady: string): NotReady {
@@ -22,7 +23,26 @@ function privilegeProblem(program: string, options: DaemonOptions): string | und
   }
 }
 
-async function checkProgram(program: string, directory: string, options: DaemonOptions): Promise<PreflightResult> {
+/** A program is executed before the node's privileges end, but an interpreter opens its script afterwards. The kernel decides, so ACLs count too. */
+async function checkScriptAccess(
+  file: string,
+  { user, group }: DaemonOptions,
+  context: RunContext,
+): Promise<PreflightResult> {
+  if (user === undefined || !(await isScript(file))) return "ready";
+
+  const identity = { user, ...(group === undefined ? {} : { group }) };
+  const { code } = await runCommand("test", ["-r", file], { ...identity, allowFailure: true }, context);
+  if (code === 0) return "ready";
+  return missing(file, `The user ${user} cannot read ${file}: check its permissions, and those of its directories.`);
+}
+
+async function checkProgram(
+  program: string,
+  directory: string,
+  options: DaemonOptions,
+  context: RunContext,
+): Promise<PreflightResult> {
   const search = { program, directory, path: environmentFor({}, options.env)["PATH"] };
   const found = await findProgram(search);
   if (found === undefined) {
@@ -36,16 +56,22 @@ async function checkProgram(program: string, directory: string, options: DaemonO
     return missing(found, `The program ${found} is not executable: check its permissions.`);
 
   const problem = await interpreterProblem(search);
-  return problem === undefined ? "ready" : { notReady: problem, cause: "file" };
+  return problem === undefined
+    ? await checkScriptAccess(found, options, context)
+    : { notReady: problem, cause: "file" };
 }
 
 /** What no resource can supply comes first, because that finding holds without the resource's dependencies. */
-export async function checkDaemonStart(program: string, options: DaemonOptions): Promise<PreflightResult> {
+export async function checkDaemonStart(
+  program: string,
+  options: DaemonOptions,
+  context: RunContext,
+): Promise<PreflightResult> {
   const problem = privilegeProblem(program, options);
   if (problem !== undefined) return { notReady: problem, cause: "local" };
 
   const directory = resolve("/", options.directory ?? "/");
-  const ofProgram = await checkProgram(program, directory, options);
+  const ofProgram = await checkProgram(program, directory, options, context);
   if (ofProgram !== "ready") return ofProgram;
 
   if ((await visibleFacts(directory))?.type !== "directory")

@@ -1,14 +1,27 @@
 // Preflight checks by the real plugin host: those without agent code, plugins in the sandbox, bundled agents with their programs, and installed agents.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { systemServices } from "../../../../runtime/plugin-host/classes/system-services.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
+import { eventually } from "../../../eventually.ts";
 import { requires } from "../../../lab/requires.ts";
 import { systole } from "../../../unit/cli/fake-node.ts";
 
@@ -143,6 +156,16 @@ test("process: program, interpreter, user and directories", async () => {
   assert.equal(await check("process", { program: "sleep", logFile: `${absent}/log` }), `file ${absent}`);
 });
 
+test("process: a script that its user cannot read", { skip: requires("root") }, async () => {
+  const program = write("private/script", "#!/bin/sh\n", 0o755);
+  chmodSync(directory, 0o755);
+  assert.equal(await check("process", { program, user: "nobody" }), "ready");
+
+  chmodSync(join(directory, "private"), 0o700);
+  assert.equal(await check("process", { program, user: "nobody" }), `file ${program}`);
+  assert.equal(await check("process", { program }), "ready");
+});
+
 test("a missing file is followed through a dangling link", async () => {
   symlinkSync("mount/bin", join(directory, "link"));
   const { paths } = await find("process", { program: `${directory}/link/server` });
@@ -167,16 +190,18 @@ async function withTakenPort(perform: (port: number) => Promise<void>): Promise<
   return port;
 }
 
+function nginxConfiguration(name: string, server: string, main = ""): string {
+  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+    (kind) => `${kind}_temp_path ${directory}/${kind};`,
+  );
+  const http = `http { access_log off; ${temporary.join(" ")} server { ${server} } }`;
+  return write(`${name}.conf`, `${main} pid ${directory}/${name}.pid; error_log stderr; events {} ${http}`);
+}
+
 test("nginx: configuration, included file, address and port", {
   skip: requires({ nginx: "nginx", ss: "iproute2" }),
 }, async () => {
-  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-    (name) => `${name}_temp_path ${directory}/${name};`,
-  );
-  const site = (text: string) => {
-    const whole = `pid ${directory}/pid; error_log stderr; events {} http { access_log off; ${temporary.join(" ")} server { ${text} } }`;
-    return check("nginx", { configuration: write("nginx.conf", whole) });
-  };
+  const site = (text: string) => check("nginx", { configuration: nginxConfiguration("site", text) });
   assert.equal(await check("nginx", { configuration: `${directory}/none` }), `file ${directory}/none`);
   assert.equal(await site("nonsense;"), "local");
   assert.equal(await site(`include ${directory}/part;`), `file ${directory}/part`);
@@ -184,6 +209,21 @@ test("nginx: configuration, included file, address and port", {
 
   const port = await withTakenPort(async (taken) => assert.equal(await site(`listen 127.0.0.1:${taken};`), "local"));
   assert.equal(await site(`listen 127.0.0.1:${port};`), "ready");
+});
+
+test("nginx: the temporary directories of a running server keep their owner", {
+  skip: requires("root", { nginx: "nginx", ss: "iproute2" }),
+}, async (t) => {
+  const site = (name: string, user: string) =>
+    nginxConfiguration(name, `listen unix:${directory}/${name}.sock;`, `user ${user};`);
+  const server = spawn("nginx", ["-c", site("running", "www-data"), "-g", "daemon off;"], { stdio: "ignore" });
+  t.after(() => server.kill("SIGTERM"));
+  await eventually(() => readFileSync(`/proc/${server.pid}/cmdline`, "utf8").startsWith("nginx: master"), "nginx runs");
+  const owner = statSync(`${directory}/proxy`).uid;
+
+  assert.equal(await check("nginx", { configuration: site("same", "www-data") }), "ready");
+  assert.equal(await check("nginx", { configuration: site("other", "daemon") }), "unknown");
+  assert.equal(statSync(`${directory}/proxy`).uid, owner);
 });
 
 test("haproxy: configuration, certificate, address and port", {
