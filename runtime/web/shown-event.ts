@@ -5,6 +5,6 @@ import { joinLines, plainText } from "../model/one-line.ts";
 /** An event may quote a user, whose bidirectional overrides would reorder the text around it. */
 export function shownEvent<Event extends { readonly code: string; readonly text: string }>(event: Event): Event {
   // The reasons of a plan read like facts, but a failed fence may keep the plan from being carried out.
-  const label = event.code === "because" ? "Planned: " : "";
+  const label = event.code === "because" ? "Decided: " : "";
   return { ...event, text: label + plainText(joinLines(event.text)) };
 }

@@ -1,6 +1,7 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
 
 import { element } from "../../kernel/cib/element.ts";
+import { findingsOf, outageFindings } from "../../model/status/check.ts";
 import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
@@ -30,6 +31,8 @@ export interface NodeFinding extends Finding {
 export interface Checkup {
   readonly findings: readonly NodeFinding[];
   readonly readiness?: Readiness | undefined;
+  /** What `status --check` reports. Not all of it is a fault: a node may be in standby on purpose. */
+  readonly warnings?: readonly string[];
 }
 
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
@@ -42,7 +45,8 @@ export async function checkup(connection: Connection): Promise<Checkup> {
 
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
-  return { findings: healthFindings(status, nodes), readiness: status.readiness };
+  const warnings = findingsOf(statusOfReport(status)).map(({ text }) => text);
+  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings };
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
@@ -61,6 +65,7 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
   const faults = cluster.readiness?.faults ?? [];
   const covered = [...risks, ...faults, ...reported.filter(({ node }) => node === status.node.name)];
   const others = [
+    ...stoppedServices(cluster),
     ...missingFenceDevices(cluster),
     ...cluster.problems.filter((text) => covered.every((finding) => finding.text !== text)),
   ];
@@ -92,6 +97,18 @@ function missingFenceDevices({ fencing, nodes }: ClusterStatus): string[] {
   ];
 }
 
+/** A cluster with a current assessment has settled, so these are not about to start. An unclean service has a finding that says more. */
+function stoppedServices(cluster: ClusterStatus): string[] {
+  if (cluster.readiness?.isCurrent !== true || uncleanServices(cluster).length > 0) return [];
+  const outages = outageFindings(cluster).map(({ text }) => text);
+  return outages.length === 0 ? [] : [`${firstFew(outages, "; ")}. "systole resource why ID" gives the reason.`];
+}
+
+function firstFew(items: readonly string[], separator: string): string {
+  const rest = items.length > MAX_NAMED ? ` and ${items.length - MAX_NAMED} more` : "";
+  return items.slice(0, MAX_NAMED).join(separator) + rest;
+}
+
 function uncleanServices({ nodes, resources }: ClusterStatus): NodeFinding[] {
   const idsOn = (node: string, { id, activities, members }: ResourceStatus): string[] => [
     ...(activities.some((activity) => activity.unclean && !activity.leftRunning && activity.node === node) ? [id] : []),
@@ -99,11 +116,7 @@ function uncleanServices({ nodes, resources }: ClusterStatus): NodeFinding[] {
   ];
   return nodes.flatMap(({ name: node }): NodeFinding[] => {
     const ids = resources.flatMap((resource) => idsOn(node, resource));
-    const named =
-      ids.length > MAX_NAMED
-        ? `${ids.slice(0, MAX_NAMED).join(", ")} and ${ids.length - MAX_NAMED} more`
-        : ids.join(", ");
-    const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${named}.`;
+    const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${firstFew(ids, ", ")}.`;
     return ids.length === 0 ? [] : [{ node, topic: "cluster", text, command: "systole status" }];
   });
 }

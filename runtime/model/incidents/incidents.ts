@@ -89,7 +89,7 @@ function incidentOf(
 
   const periods = resources.flatMap((resource) => resource.periods);
   const certain = affected.map(({ outage }) => certainPeriod(outage, present.epochMs));
-  const steps = withWaits(isOpen ? found : found.map(withoutPending), certain);
+  const steps = withWaits(isOpen ? found : found.map(withoutPending), certain, present.epochMs);
   const all = [...faults.map(({ epochMs }) => ({ startEpochMs: epochMs })), ...steps, ...periods];
   const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), lastEpochMs);
   const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : lastEpochMs);
@@ -174,7 +174,7 @@ function notesOf(
     ],
     [
       cause === "node-restarted",
-      "The longer downtime counts from the last thing that the node recorded, which may be long before it went down.",
+      "No other node recorded the loss, as when all nodes are down, so nothing could fail over. The longer downtime counts from the last thing that the node recorded, which may be long before it went down.",
     ],
   ];
   return notes.filter(([applies]) => applies).map(([, text]) => text);

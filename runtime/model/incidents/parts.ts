@@ -36,18 +36,25 @@ export function titleOf(faults: readonly Fault[]): string {
 }
 
 /** Without them, a short start would be "the longest step" of an outage that was spent waiting for a retry or an operator. */
-export function withWaits(steps: readonly Step[], outages: readonly Period[]): Step[] {
+export function withWaits(steps: readonly Step[], outages: readonly Period[], nowEpochMs?: number): Step[] {
   const waits = without(outages, steps)
     .filter(({ durationMs }) => durationMs >= MIN_WAIT_MS)
-    .map((gap): Step => ({ kind: "wait", title: waitTitle(steps, gap), outcome: "done", ...gap }));
+    .map((gap): Step => ({ kind: "wait", title: waitTitle(steps, gap, nowEpochMs), outcome: "done", ...gap }));
   return [...steps, ...waits].sort((a, b) => a.startEpochMs - b.startEpochMs);
 }
 
-function waitTitle(steps: readonly Step[], { startEpochMs }: Period): string {
+function waitTitle(
+  steps: readonly Step[],
+  { startEpochMs, durationMs }: Period,
+  nowEpochMs: number | undefined,
+): string {
   const fences = steps.filter((step) => step.kind === "fence" && step.startEpochMs <= startEpochMs);
   const latest = new Map(fences.map(({ node, outcome }) => [node, outcome]));
   const [node] = [...latest].find(([, outcome]) => outcome === "failed") ?? [];
-  return node === undefined ? "Wait, with no recorded step" : `Wait after the failed fence of ${node}`;
+  if (node !== undefined) return `Wait after the failed fence of ${node}`;
+  return startEpochMs + durationMs === nowEpochMs
+    ? "Still down, with no step under way"
+    : "Wait, with no recorded step";
 }
 
 export function phasesOf(steps: readonly Step[]): Phase[] {

@@ -27,9 +27,7 @@ export function findingsOf(status: ClusterStatus): Finding[] {
     if (standby) found.push({ level: 1, text: `node ${name} is in standby` });
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
   }
-  found.push(...resources.flatMap((resource) => resourceFindings(resource, false)));
-  for (const { id } of status.maintenance ? [] : resources.filter(lacksPromotedInstance))
-    found.push({ level: 2, text: `${id} has no promoted instance` });
+  found.push(...outageFindings(status));
   for (const { id, activities } of promotablePrimitives(resources))
     for (const { node, pending } of activities)
       if (pending !== undefined) found.push({ level: 1, text: `${id} is ${pending} on ${node}` });
@@ -40,6 +38,15 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   for (const text of [...failures.map(failureText), ...problems]) found.push({ level: 1, text });
   const worstFirst = found.sort((a, b) => b.level - a.level);
   return worstFirst.filter(({ text }, at) => worstFirst.findIndex((one) => one.text === text) === at);
+}
+
+/** The resources that should serve, and are not known to. */
+export function outageFindings({ resources, maintenance }: ClusterStatus): Finding[] {
+  const unpromoted = maintenance ? [] : resources.filter(lacksPromotedInstance);
+  return [
+    ...resources.flatMap((resource) => resourceFindings(resource, false)),
+    ...unpromoted.map(({ id }): Finding => ({ level: 2, text: `${id} has no promoted instance` })),
+  ];
 }
 
 /** An enabled resource must be running or starting somewhere. */

@@ -1,9 +1,10 @@
-// The health check detects a mixed cluster.
+// The health check detects a mixed cluster, and a service that is down.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
-import { settledCluster, snapshotOf } from "./what-if/fixtures.ts";
+import { NOT_ASSESSED } from "../../../runtime/model/status/readiness.ts";
+import { location, service, settledCluster, snapshotOf } from "./what-if/fixtures.ts";
 
 const LOCAL_VERSION = "1.2.3+1a2b3c4";
 const { report } = snapshotOf(settledCluster({ resources: "" }));
@@ -42,4 +43,13 @@ test("only the older node is told to restart, and keeps its services if it can",
   assert.match(findings("1.10.0+5d6e7f8"), /^n1: .*--keep-services.*$/);
   assert.match(findings("0.1.0", 1), /^n2: .*systemctl restart.*$/);
   assert.doesNotMatch(findings("1.2.3+5d6e7f8"), /systemctl/);
+});
+
+test("doctor finds a service that is down once the cluster has settled", () => {
+  const banned = ["n1", "n2", "n3"].map((node) => location("web", node, "-INFINITY")).join("");
+  const { report } = snapshotOf(settledCluster({ resources: service("web"), constraints: banned }));
+  const findings = (readiness) => healthFindings({ ...report, readiness }, []).map(({ text }) => text);
+
+  assert.match(findings({ ...NOT_ASSESSED, verdict: "survives", isCurrent: true }).join(), /^web /);
+  assert.deepEqual(findings(NOT_ASSESSED), []);
 });

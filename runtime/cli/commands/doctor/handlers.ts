@@ -12,15 +12,20 @@ export interface DoctorOptions extends SessionOptions {
 }
 
 export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void> {
-  const { findings, readiness } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
+  const {
+    findings,
+    readiness,
+    warnings = [],
+  } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
     if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
     throw error;
   });
 
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
-  const allClear = caveats.length === 0 ? "Nothing is wrong." : "No fault was found.";
+  const allClear = caveats.length + warnings.length === 0 ? "Nothing is wrong." : "No fault was found.";
+  const notes = warnings.map((text) => `Note: ${text}`);
   const lines = [
-    ...(findings.length === 0 ? [allClear] : findings.flatMap(findingLines)),
+    ...(findings.length === 0 ? [allClear, ...notes] : findings.flatMap(findingLines)),
     ...caveats.map(({ text }) => text),
   ];
   if (options.json) io.out(`${JSON.stringify({ ok: findings.length === 0, findings, readiness })}\n`);
