@@ -65,6 +65,7 @@ export {
 } from "./datagrams.ts";
 export type * from "./dollar.ts";
 export { AgentError, type AgentErrorCode, type AgentErrorOptions, isAgentError, OCF_EXIT_CODES } from "./errors.ts";
+export type { FailoverCause, FailoverReport, WriteQuorum } from "./failover-report.ts";
 export {
   defineFenceDevice,
   type FenceDeviceSpec,

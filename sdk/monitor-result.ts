@@ -1,5 +1,6 @@
 // Parses the result of `monitor`. Shared by the node, the conformance kit and `testCluster`, so that they agree on its meaning.
 
+import { parseFailoverReport } from "./failover-report.ts";
 import type { ResourceReport } from "./resource-agent.ts";
 
 const MAX_FIGURES = 16;
@@ -30,10 +31,21 @@ function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, 
   return Object.keys(kept).length === 0 ? {} : { figures: kept };
 }
 
+function readFailover(written: unknown, state: unknown, problems: string[]): Pick<ReportContent, "failover"> {
+  if (written === undefined) return {};
+  const failover = parseFailoverReport(written);
+  if (failover !== undefined && state === "promoted") return { failover };
+
+  problems.push(failover === undefined ? "failover is not a FailoverReport" : "only a promoted instance has failover");
+  return {};
+}
+
 function readReport(result: object, problems: string[]): ReportContent {
-  const { degraded, unavailable, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...result };
+  const { degraded, unavailable, detail, figures, failover, state, ...unknown }: Record<string, unknown> = {
+    ...result,
+  };
   if (Object.keys(unknown).length > 0)
-    problems.push("it has members besides state, degraded, unavailable, detail and figures");
+    problems.push("it has members besides state, degraded, unavailable, detail, figures and failover");
   const report: { degraded?: string; unavailable?: string; detail?: string } = {};
   if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
   else if (degraded !== undefined) {
@@ -47,7 +59,7 @@ function readReport(result: object, problems: string[]): ReportContent {
   } else if (unavailable !== undefined) problems.push("unavailable is not a reason");
   if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
   else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a text");
-  return { ...report, ...readFigures(figures, problems) };
+  return { ...report, ...readFigures(figures, problems), ...readFailover(failover, state, problems) };
 }
 
 /** Returns undefined for an invalid result. */

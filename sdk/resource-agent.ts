@@ -2,6 +2,7 @@
 
 import type { Static, TObject } from "typebox";
 import type { CloneInstance, Context } from "./context.ts";
+import type { FailoverReport } from "./failover-report.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
 import type { PreflightResult } from "./preflight-result.ts";
@@ -29,6 +30,8 @@ export interface ResourceReport {
   readonly detail?: string;
   /** At most 16 numbers for `status` and metrics, named in camelCase with the unit last: `lagBytes`, `lagMs`. */
   readonly figures?: Readonly<Record<string, number>>;
+  /** Only with the state `promoted`: which replicas could take over, for `what-if` and the readiness assessment. */
+  readonly failover?: FailoverReport;
 }
 
 /** An action that an operator can run on one instance: `systole resource action ID NAME --node NODE`. */

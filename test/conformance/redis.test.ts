@@ -348,3 +348,43 @@ test("a replica whose link is down gets a changed password", async () => {
   await spec.monitor(two.context());
   assert.equal(two.redis.settings["masterauth"], "rotated");
 });
+
+test("the primary's forecast is the same under load, and agrees with the election", async (t) => {
+  const pass = useClock(t);
+  for (const isCutOff of [false, true]) {
+    const { one, two, replicate, losePrimary } = await replicating();
+    const forecast = async () => {
+      const report = await spec.monitor(one.context());
+      assert.ok(typeof report === "object" && "state" in report);
+      return report.failover;
+    };
+    for (const offset of [600, 700]) {
+      await replicate(offset);
+      assert.deepEqual(await forecast(), { candidates: [two.node], isAsynchronous: true });
+    }
+
+    Object.assign(one.redis, { offset: 800, replicas: isCutOff ? {} : { "192.0.2.2": 800 } });
+    pass(10);
+    const { candidates = [], cause } = (await forecast()) ?? {};
+    assert.equal(cause, isCutOff ? "out-of-sync" : undefined);
+
+    losePrimary();
+    assert.deepEqual([candidates.includes(two.node), await two.isEligible()], [!isCutOff, !isCutOff]);
+  }
+});
+
+test("a replica that hears nothing from the primary is not shown as catching up", async (t) => {
+  const pass = useClock(t);
+  const { one, two } = await replicating();
+  const detail = async (silenceSeconds: number) => {
+    Object.assign(two.redis, { silenceSeconds });
+    const report = await spec.monitor(two.context());
+    return typeof report === "object" && "state" in report ? report.detail : undefined;
+  };
+  assert.equal(await detail(9), "streaming", "an idle primary pings only every 10 s");
+
+  pass(10);
+  Object.assign(one.redis, { offset: 800, replicas: {} });
+  await spec.monitor(one.context());
+  assert.deepEqual([await detail(1), await detail(9)], ["catching up", "not replicating"]);
+});

@@ -1,10 +1,11 @@
 // Tells whether a change of the CIB can change the assessment. It runs on every change, so it compares by identity where it can.
 
-import { holdsData, NOTICE_PREFIX } from "../../client/what-if/replicas.ts";
+import { reportedFailover } from "../../client/what-if/candidates.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { isPassiveAttribute } from "../../model/passive-attributes.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
+import { REPORT_PREFIX } from "../../model/records/resource-report.ts";
 
 /** Equal on all members. */
 export function viewKey(standing: QuorumState | undefined): string {
@@ -33,7 +34,9 @@ function essenceOf(state: Element, cib: Element): string {
   const values = pairs.flatMap((pair) => {
     const { name = "", value } = pair.attributes;
     if (name === PREFLIGHT_ATTRIBUTE || !isPassiveAttribute(pair, cib)) return [name, value];
-    return name.startsWith(NOTICE_PREFIX) ? [name, `${holdsData(value)}`] : [];
+
+    const failover = name.startsWith(REPORT_PREFIX) ? reportedFailover(value) : undefined;
+    return failover === undefined ? [] : [name, JSON.stringify(failover)];
   });
   return JSON.stringify([state.attributes, values]);
 }

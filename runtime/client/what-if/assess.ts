@@ -22,7 +22,7 @@ const OUTAGE_FAULTS: ReadonlyMap<string, string> = new Map([
   ["utilization", "capacity"],
   ["out-of-sync", "replication"],
   ["followers-absent", "replication"],
-  ["rival", "replication"],
+  ["no-candidate", "replication"],
 ]);
 const DEVICE_WARNINGS: ReadonlySet<string> = new Set(["level-failing", "device-partly-failing"]);
 

@@ -11,13 +11,20 @@ import { localZone } from "../../os/time-zone.ts";
 import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { scheduleCluster } from "../../services/scheduler/schedule.ts";
+import {
+  isStalledBy,
+  type Replicated,
+  refusalOf,
+  replicaDoubts,
+  replicatedServices,
+  scoreEdits,
+} from "./candidates.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
 import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
 import { outageReasons } from "./reasons.ts";
-import { type Election, elect, isStalled, type Replicated, replicatedServices, scoreEdits } from "./replicas.ts";
 import { readServices, type Service } from "./services.ts";
 import { startDoubts, unreadyReason } from "./starts.ts";
 import { membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
@@ -112,9 +119,8 @@ function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
   const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
   const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
   const canRecover = canAct && blockage === undefined;
-  const orphaned = replicated.filter(({ record }) => record.primary === node.name);
-  const elections = new Map<string, Election>(orphaned.map((one) => [one.service.id, elect(one)]));
-  const agentEdits = [...elections].flatMap(([id, election]) => scoreEdits(report.cib, id, election, survivors.nodes));
+  const orphaned = replicated.filter(({ primary }) => primary === node.name);
+  const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
   const failover = yield* playFailover(baseline, { node, survivors, fence, canRecover, agentEdits });
   const caused = failover.changes.filter((change) => !isPending(baseline, change));
   const changes = caused
@@ -128,14 +134,20 @@ function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
     if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
     const unready = failover.unready.filter(({ service }) => service === id);
     if (unready.length > 0) return unready.map(unreadyReason);
-    const refusal = elections.get(id)?.refusal;
+    const refusal = orphaned.filter(({ service }) => service.id === id).map(refusalOf)[0];
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
   const effects = changes.map((change) => effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []));
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
   const isSurvived = canRecover && !effects.some(isOutage);
   const doubts = isSurvived
-    ? [...(baseline.isBusy ? [BUSY] : []), ...survivors.doubts, ...fence.doubts, ...startDoubts(failover)]
+    ? [
+        ...(baseline.isBusy ? [BUSY] : []),
+        ...survivors.doubts,
+        ...fence.doubts,
+        ...startDoubts(failover),
+        ...replicationDoubts(replicated, changes, node.name),
+      ]
     : [];
   const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
   return {
@@ -173,12 +185,16 @@ function disabledWarning({ service: { id }, from }: ServiceChange): Finding {
 }
 
 function withStall(replicated: readonly Replicated[], change: ServiceChange): ServiceChange {
-  const database = replicated.find(({ service }) => service === change.service);
-  if (database === undefined || isOutage(change) || isStalled(database, database.replicas.length)) return change;
   const { interruption: _, ...rest } = change;
-  // One of the remaining copies is the primary.
-  const copies = change.running.filter((node) => node === database.record.primary || database.replicas.includes(node));
-  return isStalled(database, copies.length - 1) ? { ...rest, kind: "stalled" } : change;
+  const isStalled = replicated.some((one) => one.service === change.service && isStalledBy(one, change));
+  return isStalled ? { ...rest, kind: "stalled" } : change;
+}
+
+function replicationDoubts(replicated: readonly Replicated[], changes: readonly ServiceChange[], lost: string) {
+  return replicated.flatMap((one) => {
+    const change = changes.find(({ service }) => service === one.service);
+    return change === undefined ? [] : replicaDoubts(one, change, lost);
+  });
 }
 
 function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
@@ -209,12 +225,12 @@ function longestDowntime(changes: readonly ServiceChange[]): Downtime | undefine
 function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Finding[] {
   return orphaned
     .filter(
-      ({ service, record }) =>
-        record.acks === 0 && changes.some((one) => one.service === service && one.kind === "promoted"),
+      ({ service, failover }) =>
+        failover?.isAsynchronous === true && changes.some((one) => one.service === service && one.kind === "promoted"),
     )
     .map(({ service: { id } }) => ({
       code: "asynchronous",
-      text: `${id} replicates asynchronously, so its last writes can be lost (up to maxLag).`,
+      text: `${id} replicates asynchronously, so its last writes can be lost.`,
     }));
 }
 

@@ -2,7 +2,6 @@
 
 import { baseId } from "../../model/cib/resources.ts";
 import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import { parametersOf } from "../../services/scheduler/define/parameters.ts";
 import type { Instance } from "../../services/scheduler/observe/state.ts";
 
 export interface Service {
@@ -12,13 +11,12 @@ export interface Service {
   readonly promoted: Set<string>;
   /** The role that its target-role asks for. */
   readonly wanted: "stopped" | "running" | "promoted";
-  readonly parameters: () => ReadonlyMap<string, string>;
 }
 
 export type Services = ReadonlyMap<string, Service>;
 
 /** Fence devices are no services: they are used wherever they run. */
-export function readServices({ definitions, instances, distrusted }: Cluster): Services {
+export function readServices({ instances, distrusted }: Cluster): Services {
   const services = new Map<string, Service>();
   for (const instance of instances) {
     const { primitive, active } = instance;
@@ -30,7 +28,6 @@ export function readServices({ definitions, instances, distrusted }: Cluster): S
       running: new Set(),
       promoted: new Set(),
       wanted: wantedRole(instance),
-      parameters: () => parametersOf(definitions, primitive),
     };
     services.set(id, service);
 

@@ -1,5 +1,6 @@
 // The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it, also one of an earlier release.
 
+import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { oneLine } from "../one-line.ts";
@@ -13,6 +14,7 @@ export interface Report {
   readonly unavailable?: string;
   readonly detail?: string;
   readonly figures?: Readonly<Record<string, number>>;
+  readonly failover?: FailoverReport;
 }
 
 /** The instances of a clone share one name. */
@@ -21,8 +23,8 @@ export function reportAttribute(resource: string): string {
 }
 
 /** Null for an empty report, which removes the attribute. */
-export function reportText({ degraded, unavailable, detail, figures }: Report): string | null {
-  const text = JSON.stringify({ degraded, unavailable, detail, figures });
+export function reportText({ degraded, unavailable, detail, figures, failover }: Report): string | null {
+  const text = JSON.stringify({ degraded, unavailable, detail, figures, failover });
   return text === "{}" ? null : text;
 }
 
@@ -31,7 +33,7 @@ const MAX_DETAIL_CHARACTERS = 120;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** Anyone can set an attribute, so malformed members are dropped. */
-export function readReport(text: string | undefined): Omit<Report, "unavailable"> {
+export function readReport(text: string | undefined): Omit<Report, "unavailable" | "failover"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
   const { degraded, detail, figures } = parsed;

@@ -1,6 +1,7 @@
 // Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and `testCluster`.
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
+import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -65,6 +66,11 @@ function redactedLine(agent: CallableAgent, text: string, limit?: number): strin
   return oneLine(agent.redact(text), limit);
 }
 
+function redactedFailover(agent: CallableAgent, failover: FailoverReport): FailoverReport {
+  const { reason } = failover;
+  return reason === undefined ? failover : { ...failover, reason: redactedLine(agent, reason, MAX_DEGRADED_LENGTH) };
+}
+
 function invalidResult(agent: CallableAgent, verb: string, response: unknown, wanted: string): AgentOutcome {
   const output = redactedLine(agent, JSON.stringify(response) ?? String(response), 80);
   const reason = `The ${verb} of agent ${agent.manifest.name} answered ${output}, which is not ${wanted}; this is a bug of the agent.`;
@@ -81,12 +87,13 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;
   if (read.state === "stopped" || read.report === undefined) return { outcome };
-  const { degraded, unavailable, detail, figures } = read.report;
+  const { degraded, unavailable, detail, figures, failover } = read.report;
   const report = given({
     degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
     unavailable: unavailable && redactedLine(agent, unavailable, MAX_DEGRADED_LENGTH),
     detail: detail && redactedLine(agent, detail, MAX_DETAIL_LENGTH),
     figures,
+    failover: failover && redactedFailover(agent, failover),
   });
   if (read.problems.length === 0) return { outcome, report };
   const reportProblem = `A part of the report of agent ${name} is ignored: ${read.problems[0]}. This is a bug of the agent.`;

@@ -9,7 +9,6 @@ import { withoutOutput } from "../../model/secrets.ts";
 const MIN_GAP_MS = 1_000;
 /** The same, if only figures have changed: those of a busy database differ in every monitor. */
 const FIGURES_GAP_MS = 5_000;
-const TEXTS = ["degraded", "unavailable", "detail"] as const;
 
 export interface OwnAttributes {
   get(name: string): string | undefined;
@@ -21,6 +20,19 @@ interface AttributeState {
   readonly reports: Map<string, Report>;
   written?: { readonly report: Report; readonly atMs: number };
   timer?: NodeJS.Timeout;
+}
+
+/** Every reader sees attributes, so they never quote a service's output. */
+function publishable(report: Report): Report {
+  const { degraded, unavailable, failover } = report;
+  return {
+    ...report,
+    ...given({
+      degraded: degraded && withoutOutput(degraded),
+      unavailable: unavailable && withoutOutput(unavailable),
+      failover: failover?.reason === undefined ? failover : { ...failover, reason: withoutOutput(failover.reason) },
+    }),
+  };
 }
 
 export class ReportPublisher {
@@ -41,15 +53,7 @@ export class ReportPublisher {
     const attribute = this.#states.get(name) ?? { reports: new Map() };
     this.#states.set(name, attribute);
     if (report === undefined) attribute.reports.delete(instance);
-    // Every reader sees attributes, so they never quote a service's output.
-    else
-      attribute.reports.set(instance, {
-        ...report,
-        ...given({
-          degraded: report.degraded && withoutOutput(report.degraded),
-          unavailable: report.unavailable && withoutOutput(report.unavailable),
-        }),
-      });
+    else attribute.reports.set(instance, publishable(report));
     this.#flush(name, attribute);
   }
 
@@ -68,7 +72,7 @@ export class ReportPublisher {
     const { written } = attribute;
     if (written !== undefined) {
       if (text === reportText(written.report) && text === (this.#attributes.get(name) ?? null)) return;
-      const isSameText = TEXTS.every((member) => report[member] === written.report[member]);
+      const isSameText = reportText({ ...report, figures: {} }) === reportText({ ...written.report, figures: {} });
       const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
       const isWithdrawal = text === null && reportText(written.report) !== null;

@@ -33,6 +33,8 @@ import { isFollowing, isMarkedMember, ownPosition, type Reading, read, recordMem
 import { isUnverified } from "./upstream.ts";
 
 const RECHECK_MS = 500;
+/** While a replica lags, the primary's monitor writes a marker more often than this. */
+const MAX_SILENCE_MS = 5_000;
 
 /** `first`: commands to pipeline before REPLICAOF. */
 export async function follow(ctx: Ctx, redis: Connection, node: string, ...first: readonly Command[]): Promise<void> {
@@ -68,6 +70,13 @@ async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<stri
   return `It holds another database than ${primary.node}. ${advice}`;
 }
 
+/** Redis calls a cut link up until `repl-timeout`, a minute by default. */
+function silenceProblem(ctx: Ctx, { silenceMs }: Reading, primary: Peer): string | undefined {
+  const isLagging = primary.notice?.lags?.some(({ node }) => node === ctx.node) === true;
+  if (!isLagging || silenceMs <= MAX_SILENCE_MS) return undefined;
+  return `It receives nothing from ${primary.node}. Check the network between them.`;
+}
+
 export async function monitorFollower(
   ctx: Ctx,
   redis: Connection,
@@ -99,7 +108,7 @@ export async function monitorFollower(
     // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
     const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
     if (isNamed && !(await hasRegressed(ctx, durable))) await recordHighWater(ctx, durable);
-    return await reportFollower(ctx, primary);
+    return await reportFollower(ctx, primary, silenceProblem(ctx, reading, primary));
   }
   if (copiedBytes === undefined) {
     // The password may have changed.

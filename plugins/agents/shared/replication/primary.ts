@@ -1,7 +1,8 @@
 // Primary side of replication: measures the replicas, and keeps the in-sync set of the record within the lag limits.
 
-import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
+import { backoff, type FailoverReport, pollUntil, type ResourceReport } from "systole/sdk";
 import { isManuallyPromoted, SCORES, termOf } from "./election.ts";
+import { forecastElection } from "./forecast.ts";
 import {
   type Instance,
   mayFollow,
@@ -131,6 +132,22 @@ async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { d
   };
 }
 
+function confirmingNodes({ last, caughtUp }: Measurement): string[] {
+  return last.links.filter((link) => link.isAcknowledging && caughtUp.includes(link.node)).map(({ node }) => node);
+}
+
+/** `waitsAlone`: commits keep waiting when no replica is left. */
+function failoverOf(
+  record: ReplicationRecord,
+  peers: readonly Peer[],
+  measurement: Measurement,
+  waitsAlone: boolean,
+): FailoverReport {
+  const election = forecastElection(record, peers);
+  const count = waitsAlone ? Math.max(record.acks, measurement.last.acks) : 0;
+  return count === 0 ? election : { ...election, writeQuorum: { count, nodes: confirmingNodes(measurement) } };
+}
+
 /** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. `notice` is published. */
 export async function supervise(
   ctx: Instance,
@@ -178,8 +195,7 @@ export async function supervise(
   const lags = known.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
   await publish(ctx, { role: "primary", lags, ...notice });
   await ctx.promotionScore(SCORES.primary);
-  const isBlocked =
-    last.links.filter((link) => link.isAcknowledging && caughtUp.includes(link.node)).length < last.acks;
+  const isBlocked = confirmingNodes(measurement).length < last.acks;
   if (behind.length > 0 || isBlocked || record?.primary !== ctx.node) await ctx.schedule.recheck(RECHECK_MS);
   const degraded = isBlocked
     ? "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back."
@@ -189,7 +205,9 @@ export async function supervise(
   const detail = last.acks > 0 ? "synchronous" : "asynchronous";
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
-  return { record, report: { state: "promoted", detail, figures, ...problem } };
+  const failover =
+    record?.primary === ctx.node ? { failover: failoverOf(record, peers, measurement, mayWait([])) } : {};
+  return { record, report: { state: "promoted", detail, figures, ...problem, ...failover } };
 }
 
 /** After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash apply. */

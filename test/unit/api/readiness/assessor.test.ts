@@ -59,11 +59,12 @@ function started(t: TestContext) {
 
 test("an idle cluster is planned once, whatever its agents measure", async (t) => {
   const { state, signals, set, after } = started(t);
-  set("replication-db", '{"role":"primary"}');
+  set("systole-report-db", '{"failover":{"candidates":["n3"]}}');
   assert.deepEqual([await after(QUIET_MS - 1), await after(1)], ["unknown", "survives"]);
 
   for (let lag = 1; lag <= 5; lag += 1) {
     set("replication-db", `{"role":"primary","lag":${lag}}`);
+    set("systole-report-db", `{"figures":{"lagMs":${lag}},"failover":{"candidates":["n3"]}}`);
     state.clockAheadMs = lag;
     assert.deepEqual([await after(0), await after(POLL_MS)], ["survives", "survives"]);
   }
@@ -79,8 +80,8 @@ test("a change outdates the verdict at once, and a transition defers the next", 
   const changes = [
     () => set("pingd", "0"),
     () => set(PREFLIGHT_ATTRIBUTE, "{}"),
-    () => set("replication-db", '{"role":"replica"}'),
-    () => set("replication-db", '{"role":"empty"}'),
+    () => set("systole-report-db", '{"failover":{"candidates":["n3"]}}'),
+    () => set("systole-report-db", '{"failover":{"candidates":[]}}'),
     () => {
       lose(cluster, 3);
       changed();

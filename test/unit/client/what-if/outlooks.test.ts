@@ -1,32 +1,15 @@
-// Quorum rules, the causes for which a node cannot be fenced, and the election of replicated databases.
+// Quorum rules, and the causes for which a node cannot be fenced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refusalOf } from "../../../../plugins/agents/shared/replication/rules.ts";
 import type { Snapshot } from "../../../../runtime/client/what-if/predict.ts";
-import { elect, type ReplicationRecord } from "../../../../runtime/client/what-if/replicas.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
-import { sharedRecordEdit } from "../../../../runtime/model/records/shared-record.ts";
 import { promiseEdits } from "../../../../runtime/model/watchdog.ts";
 import { NO_TIME } from "../../../../runtime/protocol/peer/power-status.ts";
-import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
 import { ARBITER } from "../../../../runtime/services/controller/voters.ts";
 import { formatFalseOff } from "../../../../runtime/services/fencer/trust.ts";
-import {
-  clone,
-  device,
-  lossOf,
-  pairs,
-  redacted,
-  SETTLE_MS,
-  type Setup,
-  service,
-  setAttribute,
-  setPair,
-  settledCluster,
-  snapshotOf,
-} from "./fixtures.ts";
+import { device, lossOf, SETTLE_MS, type Setup, service, setPair, settledCluster, snapshotOf } from "./fixtures.ts";
 
 const WEB = { resources: service("web") };
 const OPTIONS = { timeout: 120_000 };
@@ -163,93 +146,4 @@ test("the reading of the node that would call a device decides", OPTIONS, () => 
   assert.equal(outcome([broken, on], [{ power: "off" }, on]), "device-failing");
   assert.equal(outcome([{ problem: NO_TIME }, on], [on, on]), "ready bmc device-unread");
   assert.equal(outcome([on, on], [on, on], [`${formatFalseOff("bmc", "n3")}.`]), "ready pdu level-failing");
-});
-
-/** n1 is the primary. A replica has the score that its agent gives it while the primary runs. */
-function database(
-  count: number,
-  state: Omit<ReplicationRecord, "primary">,
-  parameters = {},
-  empty: readonly string[] = [],
-): Snapshot {
-  const cluster = settledCluster({
-    count,
-    resources: clone("passdb", { promotable: true, notify: true }, pairs("instance_attributes", "more", parameters)),
-    after: (started) => setAttribute(started, 1, "master-passdb", "1000"),
-  });
-  const snapshot = snapshotOf(cluster);
-  const { cib } = snapshot.report;
-  const replicas = cluster.nodes
-    .slice(1)
-    .flatMap(({ id, name }) => [
-      attributeEdit(cib, `${id}`, "master-passdb", state.inSync.includes(name) ? "100" : "-1000000"),
-      attributeEdit(
-        cib,
-        `${id}`,
-        "replication-passdb",
-        JSON.stringify({ role: empty.includes(name) ? "empty" : "replica" }),
-      ),
-    ]);
-  const { report } = edited(snapshot, [
-    sharedRecordEdit(cib, "passdb", JSON.stringify({ primary: "n1", ...state })),
-    ...replicas,
-  ]);
-  return { ...snapshot, report: { ...report, cib: redacted(report.cib) } };
-}
-
-function fate(snapshot: Snapshot, node = "n1"): string {
-  const { effects, warnings } = lossOf(snapshot, node);
-  const { kind, to, reasons } = effects[0] ?? assert.fail();
-  return [kind, ...to, ...[...reasons, ...warnings].map(({ code }) => code)].join(" ");
-}
-
-test("a replicated database follows its record, not its present scores", OPTIONS, () => {
-  const followers = ["n2", "n3"];
-  assert.equal(fate(database(3, { acks: 0, followers, inSync: ["n3"] })), "promoted n3 asynchronous");
-  assert.equal(fate(database(3, { acks: 0, followers, inSync: [] })), "unpromoted out-of-sync");
-  assert.match(fate(database(3, { acks: 1, followers, inSync: [] })), /^promoted n[23]$/);
-  assert.equal(fate(database(3, { acks: 1, followers, inSync: ["n2"] }, {}, ["n3"])), "unpromoted followers-absent");
-});
-
-test("commits wait when the last synchronous replica is gone, unless that is only preferred", OPTIONS, () => {
-  const state = { acks: 1, followers: ["n2"], inSync: ["n2"] };
-  const strict = database(2, state, { synchronous: "on" });
-  assert.deepEqual([fate(strict, "n1"), fate(strict, "n2")], ["stalled n2 no-standby", "stalled no-standby"]);
-  assert.equal(lossOf(strict, "n2").isSurvived, false);
-  const lenient = database(2, state, { synchronous: "preferred" });
-  assert.deepEqual([fate(lenient, "n1"), fate(lenient, "n2")], ["promoted n2", "reduced"]);
-});
-
-test("the predicted election agrees with the agents' rules for every record of four nodes", () => {
-  const subsets = Array.from({ length: 8 }, (_, bits) => ["n2", "n3", "n4"].filter((__, at) => bits & (1 << at)));
-  const position = { database: "d", history: "h", offset: 10 };
-  for (const [acks, rival] of [[0], [1], [2], [0, "n2"]] as const) {
-    for (const followers of subsets.filter(({ length }) => length >= acks)) {
-      for (const inSync of subsets) {
-        for (const replicas of subsets) {
-          const record = {
-            ...position,
-            term: 1,
-            primary: "n1",
-            floor: 5,
-            isClosed: false,
-            joins: 0,
-            acks,
-            followers,
-            inSync,
-            ...(rival && { rival }),
-          };
-          const positions = new Map(replicas.map((node) => [node, position]));
-          const allowed = replicas.filter((node) => refusalOf(record, node, positions) === undefined);
-          const { qualified } = elect({ record, replicas });
-          const context = JSON.stringify({ record, replicas });
-          assert.equal(qualified.length > 0, allowed.length > 0, context);
-          assert.ok(
-            qualified.every((node) => allowed.includes(node)),
-            context,
-          );
-        }
-      }
-    }
-  }
 });

@@ -1,0 +1,25 @@
+// Holds the election for a crash of the running primary on paper, with the rules of the real one.
+
+import type { FailoverReport } from "systole/sdk";
+import { mayFollow, type Peer } from "./peers.ts";
+import type { ReplicationRecord } from "./record.ts";
+import { refusalOf } from "./rules.ts";
+
+export function forecastElection(record: ReplicationRecord, peers: readonly Peer[]): FailoverReport {
+  const { primary, database, history, floor, acks, inSync, followers } = record;
+  const replicas = peers.filter((peer) => mayFollow(peer) && !peer.notice?.isUnfit).map(({ node }) => node);
+  // The final positions are not known yet. Those in sync will be the newest, and real offsets would change the report at every monitor.
+  const positions = new Map(
+    replicas.map((node) => [node, { database, history, offset: floor + Number(inSync.includes(node)) }]),
+  );
+  const refusals = replicas.map((node) => refusalOf(record, node, positions));
+
+  const candidates = replicas.filter((_, at) => refusals[at] === undefined);
+  if (candidates.length > 0 && acks === 0) return { candidates, isAsynchronous: true };
+  if (candidates.length > 0) return { candidates, dependsOn: followers.filter((node) => positions.has(node)) };
+
+  const [refusal] = refusals;
+  if (refusal === undefined) return { candidates, cause: "no-replica", reason: "no replica with its data is running" };
+  if (refusal.code === "followers-absent") return { candidates, cause: refusal.code, reason: refusal.reason };
+  return { candidates, cause: "out-of-sync", reason: `no replica is in sync with ${primary}` };
+}
