@@ -37,8 +37,17 @@ test("the console shows why a lost node is not fenced, and the failover after th
 
   await page.getByRole("region", { name: "Activity" }).getByText("power is stopped, and no other").first().waitFor();
 
+  const link = page.getByRole("link", { name: "Show the incident" });
+  await link.click();
+  const { incident } = await client.diagnostics.incident("last");
+  assert.deepEqual([incident.state, page.url().endsWith(`incidents/${incident.id}`)], ["open", true]);
+  await page.getByRole("heading", { name: incident.title }).first().waitFor();
+  await page.goBack();
+  await link.waitFor();
+
   await client.resources.start("power").apply();
   await n2.getByText("offline").waitFor();
+  await link.waitFor({ state: "detached" });
   await page
     .getByRole("listitem")
     .filter({ hasText: /^webrunning$/ })

@@ -41,6 +41,47 @@ test("roles are shown for promotable resources only", async () => {
   ]);
 });
 
+test("availability counts the unplanned downtime within each window, between its two bounds", async () => {
+  const DAY_MS = 86_400_000;
+  const epochMs = 100 * DAY_MS;
+  /** By seconds before now. It is uncertain for `slack` seconds at each end. */
+  const outage = (from: number, to: number, slack: number) => ({
+    lastGoodEpochMs: epochMs - from * 1_000,
+    downEpochMs: epochMs - (from - slack) * 1_000,
+    lastDownEpochMs: epochMs - (to + slack) * 1_000,
+    endEpochMs: epochMs - to * 1_000,
+  });
+  const earlier = { ...outage(500_000, 478_400, 0), incident: "a" };
+  const recent = { ...outage(50_000, 28_400, 5_400), incident: "b" };
+  const open = { lastGoodEpochMs: epochMs - 60_000, downEpochMs: epochMs - 60_000 };
+  const service = { role: "started", sinceEpochMs: 0 } as const;
+  const services = [
+    { ...service, id: "web", outages: [earlier, recent, open] },
+    { ...service, id: "db", outages: [{ ...open, incident: "c" }] },
+    { ...service, id: "deleted", outages: [open] },
+  ];
+  const text = await formatMetrics({ ...REPORT, epochMs }, undefined, { sinceEpochMs: 0, services, incidents: [] });
+
+  assert.deepEqual(series(text, /^systole_service_down\{/), [
+    'systole_service_down{resource="web",kind="planned"} 1',
+    'systole_service_down{resource="web",kind="unplanned"} 0',
+    'systole_service_down{resource="db",kind="planned"} 0',
+    'systole_service_down{resource="db",kind="unplanned"} 1',
+  ]);
+  assert.deepEqual(series(text, /^systole_service_downtime.*"web"/), [
+    'systole_service_downtime_seconds{resource="web",window="1d",kind="planned"} 60',
+    'systole_service_downtime_seconds{resource="web",window="1d",kind="unplanned"} 21600',
+    'systole_service_downtime_seconds{resource="web",window="30d",kind="planned"} 60',
+    'systole_service_downtime_seconds{resource="web",window="30d",kind="unplanned"} 43200',
+  ]);
+  assert.deepEqual(series(text, /^systole_service_availability.*"web"/), [
+    'systole_service_availability_ratio{resource="web",window="1d",bound="min"} 0.75',
+    'systole_service_availability_ratio{resource="web",window="1d",bound="max"} 0.875',
+    `systole_service_availability_ratio{resource="web",window="30d",bound="min"} ${1 - 0.5 / 30}`,
+    `systole_service_availability_ratio{resource="web",window="30d",bound="max"} ${1 - 0.375 / 30}`,
+  ]);
+});
+
 test("each fence since the start is counted once, also after the history has dropped it", async () => {
   const done: FenceRecord = { target: "n2", action: "reboot", state: "done", epochMs: 2_000, durationMs: 700 };
   const fencingHistory: FenceRecord[] = [
