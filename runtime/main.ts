@@ -419,6 +419,7 @@ async function assemble(
     self: self.id,
     version: buildVersion(),
     redact: (text) => secrets.redact(text),
+    preflightAgeMs: () => preflights.ageMs,
     checkHealth: async (cib) =>
       (await Promise.all([checkMachine(config, cib), preflights.refresh(), host.checkArbiter()]))[0],
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),

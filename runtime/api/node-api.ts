@@ -256,7 +256,7 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
   }
 }
 
-function withoutProgress({ isChecking: _, ...status }: ArbiterStatus): ArbiterStatus {
+function withoutProgress({ isChecking: _isChecking, checkedMs: _checkedMs, ...status }: ArbiterStatus): ArbiterStatus {
   return status;
 }
 

@@ -64,6 +64,7 @@ export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "node
   readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
+  readonly preflightAgeMs: () => number;
   /** Called once everything here has stopped. The process must exit with this code. */
   readonly onEnd: (end: NodeEnd) => void;
 }
@@ -136,7 +137,7 @@ export class NodeHost {
     serveActivity(this.rpc, machine);
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
     this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
-    serveObservations(this.rpc, { machine, powers, monitor: this.#powerMonitor });
+    serveObservations(this.rpc, { ...deps, powers, monitor: this.#powerMonitor });
     this.#unfencing = new UnfencingDevices({
       plugins: deps.plugins,
       cib: () => this.cib,

@@ -8,7 +8,7 @@ import { type Configuration, configurationAt } from "../model/cib/configuration.
 import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
-import { type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
+import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
 import {
   hasStartParameters,
   isPromotable,
@@ -72,6 +72,8 @@ interface Entry {
   target: Target;
   presence: Presence | undefined;
   result: Preflight | undefined;
+  /** When the result was last found. */
+  checkedMs?: number;
 }
 
 interface Publication {
@@ -134,6 +136,15 @@ export class Preflights {
       this.#waiters.add(end);
       this.#startRound();
     });
+  }
+
+  /** Of the oldest result. That of a resource that runs here is always current. */
+  get ageMs(): number {
+    const nowMs = this.#deps.timers.nowMs();
+    const checked = [...this.#entries.values()].filter(
+      ({ presence }) => presence !== "running" && presence !== "promoted",
+    );
+    return checked.reduce((ageMs, { checkedMs = nowMs }) => Math.max(ageMs, nowMs - checkedMs), 0);
   }
 
   close(): void {
@@ -231,6 +242,7 @@ export class Preflights {
   }
 
   #record(entry: Entry, result: Preflight): void {
+    entry.checkedMs = this.#deps.timers.nowMs();
     if (entry.result === result || isSame(entry.result, result)) return;
     entry.result = result;
     this.#published.isOutdated = true;
@@ -291,7 +303,11 @@ export class Preflights {
     const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(target.resource.id, before));
     if (result.state === "ready") return READY;
     if (result.state === "not-ready" && hasStartParameters(target.resource)) return HAS_START_PARAMETERS;
-    return { ...result, reason: this.#deps.secrets.redact(result.reason) };
+
+    const redacted = { ...result, reason: this.#deps.secrets.redact(result.reason) };
+    return result.state === "not-ready" && isContained(target.resource, finding)
+      ? { ...redacted, isContained: true }
+      : redacted;
   }
 
   /** Those that did not run here throughout the check. An unpromoted instance, as of DRBD, supplies nothing yet. */

@@ -40,6 +40,7 @@ test("every node shows the assessment, and follows its changes", async (t) => {
   assert.deepEqual(await whatIf(), [0, "survives"]);
   await shown("survives survives survives");
   const { version } = await readStatus(cluster.client(first));
+  assert.match((await cluster.systole(first, "status")).out, /Checked \d+ s ago/);
 
   writeFileSync(join(marks, "n2.power"), "garbled");
   assert.deepEqual(await whatIf(), [1, "fails"]);

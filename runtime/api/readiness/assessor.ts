@@ -11,7 +11,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../protocol/peer/readiness.ts";
-import type { ClusterState } from "./board.ts";
+import { aged, type ClusterState } from "./board.ts";
 
 export const QUIET_MS = 1_000;
 export const LARGE_QUIET_MS = 30_000;
@@ -95,6 +95,7 @@ export class Assessor {
 
   async #round(validForMs: number, signal: AbortSignal): Promise<void> {
     const { basis, assess, publish, timers } = this.#deps;
+    const polledMs = timers.nowMs();
     const snapshot = await this.#deps.snapshot();
     if (snapshot === undefined || signal.aborted) return;
 
@@ -107,14 +108,17 @@ export class Assessor {
       if (signal.aborted) return;
       this.#last = { key, readiness };
     }
-    publish({ basis: basis(), validForMs, readiness: this.#last.readiness }, snapshot);
+
+    const oldestMs = Math.max(0, ...(snapshot.observations ?? []).map(({ ageMs = 0 }) => ageMs));
+    const readiness = aged(this.#last.readiness, oldestMs + timers.nowMs() - polledMs);
+    publish({ basis: basis(), validForMs, readiness }, snapshot);
   }
 }
 
 /** All that an assessment depends on besides the CIB and the view, without the jitter of measurements. */
 function keyOf({ report, observations = [], board }: Snapshot, nowMs: number): string {
   const period = hasDateRule(configSection(report.cib, "constraints")) ? Math.floor(nowMs / DATE_RULES_MS) : 0;
-  const members = observations.map(({ clockAheadMs, ...rest }) => [rest, isSkewed(clockAheadMs)]);
+  const members = observations.map(({ clockAheadMs, ageMs: _, ...rest }) => [rest, isSkewed(clockAheadMs)]);
   return JSON.stringify([period, members, board, report.arbiter?.votes], (name, value: unknown) =>
     name === "tookMs" ? undefined : value,
   );

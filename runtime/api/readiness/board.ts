@@ -13,6 +13,10 @@ export interface ClusterState {
   readonly standing: QuorumState | undefined;
 }
 
+export function aged(readiness: Readiness, elapsedMs: number): Readiness {
+  return readiness.isCurrent ? { ...readiness, ageMs: Math.round((readiness.ageMs ?? 0) + elapsedMs) } : readiness;
+}
+
 export class ReadinessBoard {
   readonly #cluster: ClusterState;
   readonly #nowMs: () => number;
@@ -55,10 +59,9 @@ export class ReadinessBoard {
   get readiness(): Readiness {
     if (this.#latest === undefined) return NOT_ASSESSED;
     const { basis, readiness, receivedMs, validForMs } = this.#latest;
+    const elapsedMs = this.#nowMs() - receivedMs;
     const isCurrent =
-      basis.view === this.#view &&
-      compareVersions(basis.version, this.#since) >= 0 &&
-      this.#nowMs() - receivedMs <= validForMs;
-    return isCurrent ? readiness : NOT_ASSESSED;
+      basis.view === this.#view && compareVersions(basis.version, this.#since) >= 0 && elapsedMs <= validForMs;
+    return isCurrent ? aged(readiness, elapsedMs) : NOT_ASSESSED;
   }
 }

@@ -127,9 +127,11 @@ export class ReadinessService {
   }
 
   #receive(publication: Publication): object {
-    const before = JSON.stringify(this.current);
+    // The age alone is no change, or an idle cluster would wake its watchers at every poll.
+    const shown = (): string => JSON.stringify({ ...this.current, ageMs: undefined });
+    const before = shown();
     this.#board.receive(publication);
-    if (JSON.stringify(this.current) !== before) this.#deps.host.events.changed();
+    if (shown() !== before) this.#deps.host.events.changed();
     return {};
   }
 }

@@ -1,4 +1,4 @@
-// Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again while a service is missing.
+// Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again while a service is missing or a start has failed.
 
 import assert from "node:assert/strict";
 import { runTransition } from "../../compat/simulate/run-transition.ts";
@@ -22,7 +22,7 @@ import type { Durations, FenceDelay } from "./durations.ts";
 import { type FenceInput, type FenceProspect, fenceProspect } from "./fencing.ts";
 import { type Services, serviceId } from "./services.ts";
 import { type RiskyStart, type StartRisks, startRisk } from "./starts.ts";
-import type { NamedNode, Survivors } from "./survivors.ts";
+import { type NamedNode, type Survivors, survivorsOf } from "./survivors.ts";
 import { type Execution, layOut, type Timed } from "./timeline.ts";
 import { isOutage } from "./types.ts";
 
@@ -69,34 +69,64 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   const isLowerBound = detection.source === "none";
   let origin: Timed = { step: detection, beginMs: 0, endMs: detection.durationMs, isLowerBound };
   const risks = { unready: [] as RiskyStart[], unverified: [] as RiskyStart[] };
-  const unexplained = { ...risks, explained: new Map() };
-  if (survivors.nodes.length === 0) return { ...unexplained, changes: serviceChanges(services, [], node.name) };
+  const executed: Timed[] = [];
+  const outcome = (): Failover => ({
+    ...risks,
+    changes: serviceChanges(services, executed, node.name),
+    explained: new Map(),
+  });
+  if (survivors.nodes.length === 0) return outcome();
 
   let cib = cibAfterLoss(situation.leanCib, loss);
-  const executed: Timed[] = [];
   for (let plans = 1, retries = 0; ; plans += 1) {
     // Explaining is expensive, and most failovers need no second plan.
     const { graph, explanation } = schedule(cib, { ...options, skipProbes: true, explain: plans > 1 });
     yield;
+    const aftermath = risks.unready.length > 0 ? aftermathOf(situation, loss, graph) : "orderly";
+    if (aftermath !== "orderly") risks.unready = risks.unready.map(uncontained);
+    if (aftermath === "quorum-lost") return outcome();
+
     const { done, unready, unverified } = execute(situation, graph, execution(situation, loss, graph, origin));
     executed.push(...done);
     risks.unready.push(...unready);
     risks.unverified.push(...unverified);
-    const changes = serviceChanges(services, executed, node.name);
-    if (!canRecover || !changes.some(isOutage)) return { ...unexplained, changes };
+    const soFar = outcome();
+    if (!canRecover || (unready.length === 0 && !soFar.changes.some(isOutage))) return soFar;
 
     if (unready.length > 0 && retries < MAX_RETRIES) retries += 1;
     const isStuck = unready.length === 0 && done.every(({ step }) => step === undefined);
-    if (explanation !== undefined && (isStuck || plans === MAX_PLANS + retries))
-      return { ...risks, changes, explained: byService(services, explanation.instances) };
+    if (explanation !== undefined && (isStuck || plans === MAX_PLANS + retries)) {
+      const explained = byService(services, explanation.instances);
+      return { ...soFar, explained, unready: unready.length > 0 ? risks.unready.map(uncontained) : risks.unready };
+    }
 
     origin = done.reduce((last, timed) => (timed.endMs > last.endMs ? timed : last), origin);
+    // Nothing tells how long a start takes to fail.
+    if (unready.length > 0) origin = { ...origin, isLowerBound: true };
     cib = unready.reduce(
       (failed, start) => cibAfterFailure(situation, failed, graph, start),
       cibAfterActions(cib, graph, done, options),
     );
     yield;
   }
+}
+
+/** A plan after a failed start may fence the node (on-fail=fence), or take the promoted role from it. Neither is verified as the failover itself is. */
+function aftermathOf(
+  situation: Situation,
+  { node, survivors }: Loss,
+  { synapses }: TransitionGraph,
+): "orderly" | "unverified" | "quorum-lost" {
+  const actions = synapses.map(({ action }) => action);
+  const fenced = survivors.nodes.filter(({ name }) =>
+    actions.some((action) => isFence(action) && action.node === name),
+  );
+  if (fenced.length > 0) return survivorsOf(situation, node, fenced).standing.quorate ? "unverified" : "quorum-lost";
+  return actions.some(({ operation }) => operation === "demote") ? "unverified" : "orderly";
+}
+
+function uncontained(start: RiskyStart): RiskyStart {
+  return { ...start, isContained: false };
 }
 
 /** A start fails where the preflight of its node has failed. */

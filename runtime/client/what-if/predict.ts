@@ -26,7 +26,7 @@ import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
 import { outageReasons } from "./reasons.ts";
 import { readServices, type Service } from "./services.ts";
-import { startDoubts, unreadyReason } from "./starts.ts";
+import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
 import { membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
 import { chainTo, layOut } from "./timeline.ts";
 import {
@@ -160,6 +160,7 @@ function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
     ...given({ downtime: longestDowntime(changes) }),
     warnings: [
       ...fence.warnings,
+      ...(isSurvived ? startWarnings(failover) : []),
       ...dataLossWarnings(orphaned, changes),
       ...caused.filter(endsDisabled).map(disabledWarning),
     ],

@@ -16,6 +16,8 @@ export interface RiskyStart {
   readonly node: string;
   readonly state: "not-ready" | "unknown";
   readonly reason: string;
+  /** It fails, and all that follows from that is known. */
+  readonly isContained?: boolean;
 }
 
 export interface StartRisks {
@@ -45,17 +47,25 @@ export function unreadyReason({ node, reason }: RiskyStart): Finding {
   return { code: "preflight", text: `it cannot start on ${node}: ${reason.replace(/\.$/, "")}` };
 }
 
-/** A failed start is a doubt even if another node takes over: the agent may call its error fatal, or fail to stop afterwards. */
+/** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
 export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
-  const groups = groupBy([...unready, ...unverified], ({ state, node, reason }) => `${state} ${node} ${reason}`);
+  return findingsOf([...unready.filter(({ isContained }) => !isContained), ...unverified]);
+}
+
+/** The failed starts that only delay the recovery. */
+export function startWarnings({ unready }: StartRisks): Finding[] {
+  return findingsOf(unready.filter(({ isContained }) => isContained));
+}
+
+function findingsOf(starts: readonly RiskyStart[]): Finding[] {
+  const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);
-    return group
-      .slice(0, 1)
-      .map(({ state, node, reason }) =>
-        state === "unknown"
-          ? { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` }
-          : { code: "preflight", text: `${names} would first fail to start on ${node}: ${reason}` },
-      );
+    return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
+      if (state === "unknown")
+        return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
+      const delay = isContained ? ", which delays the recovery" : "";
+      return { code: "preflight", text: `${names} would first fail to start on ${node}${delay}: ${reason}` };
+    });
   });
 }

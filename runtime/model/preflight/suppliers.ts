@@ -70,3 +70,12 @@ export function qualified({ result, paths }: PreflightFinding, absent: Iterable<
   }
   return result === "ready" ? { state: result } : { state: "not-ready", reason: result.notReady };
 }
+
+/**
+ * Whether a start would fail without further harm. A plugin's does if this node lacks something: only invalid parameters are fatal, and its monitor decides
+ * the stop. A script may give any exit code for both, and the cause `local` includes addresses that no node may take, and servers that a stop would find.
+ */
+export function isContained(resource: Definition["resource"], { result }: PreflightFinding): boolean {
+  const cause = result !== "ready" && "notReady" in result ? result.cause : undefined;
+  return agentOf(resource).startsWith("ocf:systole:") && cause !== undefined && cause !== "local";
+}

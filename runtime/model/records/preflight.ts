@@ -26,7 +26,12 @@ export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 /** `reason` is one line that names neither the resource nor the node, such as "/usr/sbin/nginx does not exist." */
 export type Preflight =
   | { readonly state: "ready" }
-  | { readonly state: "not-ready" | "unknown"; readonly reason: string };
+  | {
+      readonly state: "not-ready" | "unknown";
+      readonly reason: string;
+      /** The start would fail without further harm: its error bans no other node, and the stop after it succeeds. */
+      readonly isContained?: true;
+    };
 
 /** A primitive as one node would start it. */
 export interface Definition {
@@ -49,6 +54,8 @@ const NOT_CHECKED: Preflight = { state: "unknown", reason: "The node has not che
 const MAX_REASON_CHARACTERS = 400;
 /** For all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays within the limit of an attribute. */
 const REASONS_CHARACTERS = 48 * 1024;
+/** What a reason takes besides its text. */
+const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
 
 /** All primitives by id, in document order. */
@@ -88,13 +95,13 @@ export function preflightText(
   let room = REASONS_CHARACTERS;
   const fitted = (whole: string): string => {
     const reason = redactPasswordsInValue(oneLine(whole, MAX_REASON_CHARACTERS));
-    if (!reasons.has(reason)) room -= JSON.stringify({ state: "not-ready", reason, resources: "" }).length;
+    if (!reasons.has(reason)) room -= JSON.stringify(reason).length + GROUP_CHARACTERS;
     if (room >= 0) reasons.add(reason);
     return reasons.has(reason) ? reason : OMITTED_REASON;
   };
 
   const entries = results.map(([definition, result]) => ({
-    result: result.state === "ready" ? result : { state: result.state, reason: fitted(result.reason) },
+    result: result.state === "ready" ? result : { ...result, reason: fitted(result.reason) },
     fingerprint: fingerprintOf(definition, secretNames),
   }));
   const groups = [...groupBy(entries, ({ result }) => JSON.stringify(result)).values()].map((group) => ({
@@ -110,10 +117,11 @@ function parseResults(text: string | undefined): NodeResults | undefined {
   if (!isRecord(parsed) || !Array.isArray(parsed["results"]) || !Array.isArray(parsed["omitted"])) return undefined;
 
   const byFingerprint = new Map<string, Preflight>();
-  for (const { state, reason, resources } of parsed["results"].filter(isRecord)) {
+  for (const { state, reason, isContained, resources } of parsed["results"].filter(isRecord)) {
     const isProblem = (state === "not-ready" || state === "unknown") && typeof reason === "string";
     if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
-    const result: Preflight = isProblem ? { state, reason: oneLine(reason) } : { state: "ready" };
+    const outlook = isContained === true ? ({ isContained } as const) : {};
+    const result: Preflight = isProblem ? { state, reason: oneLine(reason), ...outlook } : { state: "ready" };
     for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
   }
   return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint };

@@ -27,6 +27,12 @@ export const ReadinessSchema = Type.Object(
     verdict: VerdictSchema,
     text,
     isCurrent: Type.Boolean({ description: "False until the present state of the cluster has been assessed." }),
+    ageMs: Type.Optional(
+      Type.Number({
+        minimum: 0,
+        description: "The age of the oldest check behind the verdict. Absent unless it is current.",
+      }),
+    ),
     losses: Type.Immutable(
       Type.Array(Type.Object({ node: text, verdict: VerdictSchema, text }, closed), {
         maxItems: 1_024,

@@ -1,5 +1,6 @@
 // The readiness assessment in the status: its placeholder, and its lines. The judgement itself is runtime/client/what-if/assess.ts.
 
+import { formatRoughDuration } from "../values/duration.ts";
 import type { StyledText } from "./format.ts";
 import type { Readiness } from "./readiness-schema.ts";
 
@@ -15,10 +16,15 @@ export const NOT_ASSESSED: Readiness = {
   faults: [],
 };
 
-/** The verdict, and why for the losses that have it. Equal reasons share a line. */
-export function readinessLines({ verdict, text, losses }: Readiness): StyledText[] {
+/** The verdict: with the age of its checks if it is good, or else why for the losses that have it. Equal reasons share a line. */
+export function readinessLines({ verdict, text, losses, ageMs }: Readiness): StyledText[] {
+  if (verdict === "survives") {
+    const age = ageMs === undefined ? "" : ` Checked ${formatRoughDuration(Math.ceil(ageMs / 1_000))} ago.`;
+    return [{ text: `${text}${age}`, tone: TONES.survives }];
+  }
+
   const nodesByReason = new Map<string, string[]>();
-  for (const loss of verdict === "survives" ? [] : losses) {
+  for (const loss of losses) {
     if (loss.verdict === verdict) nodesByReason.set(loss.text, [...(nodesByReason.get(loss.text) ?? []), loss.node]);
   }
 

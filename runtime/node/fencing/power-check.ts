@@ -36,13 +36,25 @@ interface Target {
   readonly key: string;
 }
 
+interface TimedReading {
+  readonly reading: PowerReading;
+  readonly readMs: number;
+}
+
+export interface LatestReadings {
+  readonly readings: readonly PowerReading[];
+  readonly isComplete: boolean;
+  /** Of the oldest. A watchdog does not count, because its promise is in the CIB. */
+  readonly ageMs: number;
+}
+
 export class PowerCheck {
   readonly #options: PowerCheckDeps;
   #pending: Promise<readonly PowerReading[]> | undefined;
   /** Negative, so that the ids cannot collide with the fencer's. */
   #lastCall = 0;
   /** By the key of the target. */
-  #latest = new Map<string, PowerReading>();
+  #latest = new Map<string, TimedReading>();
 
   constructor(options: PowerCheckDeps) {
     this.#options = options;
@@ -57,21 +69,27 @@ export class PowerCheck {
   }
 
   /** The last readings, except those of a device that was changed since, or of a node that has left or restarted. */
-  get latest(): { readonly readings: readonly PowerReading[]; readonly isComplete: boolean } {
+  get latest(): LatestReadings {
     const targets = this.#targets();
-    const readings = targets.flatMap(({ key }) => this.#latest.get(key) ?? []);
-    return { readings, isComplete: readings.length === targets.length };
+    const known = targets.flatMap(({ key }) => this.#latest.get(key) ?? []);
+
+    const nowMs = runClock.nowMs();
+    const ageMs = known
+      .filter(({ reading }) => reading.type !== WATCHDOG)
+      .reduce((oldestMs, { readMs }) => Math.max(oldestMs, nowMs - readMs), 0);
+    return { readings: known.map(({ reading }) => reading), isComplete: known.length === targets.length, ageMs };
   }
 
   /** Sequential, because a BMC allows few sessions. */
   async #readAll(): Promise<PowerReading[]> {
     const untilMs = runClock.nowMs() + POWER_CHECK_TIMEOUT_MS;
     const readings: PowerReading[] = [];
-    const latest = new Map<string, PowerReading>();
+    const latest = new Map<string, TimedReading>();
     for (const { node, device, key } of this.#targets()) {
       const reading = await this.#readOne(device, node, untilMs - runClock.nowMs());
       readings.push(reading);
-      latest.set(key, reading.problem === NO_TIME ? (this.#latest.get(key) ?? reading) : reading);
+      const timed = { reading, readMs: runClock.nowMs() };
+      latest.set(key, reading.problem === NO_TIME ? (this.#latest.get(key) ?? timed) : timed);
     }
     this.#latest = latest;
     return readings;

@@ -2,8 +2,10 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { epochMs } from "../../os/clock.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { epochMs, nowMs } from "../../os/clock.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { type Observation, READINESS_FEATURE_LEVEL } from "../../protocol/peer/readiness.ts";
 import { MAX_RPC_TEXT } from "../../protocol/peer/rpc.ts";
 import type { NodeMachine } from "../../services/node.ts";
@@ -14,17 +16,23 @@ import type { PeerRpc } from "./peer-rpc.ts";
 import { type PowerView, powersMessage, powerViewOf } from "./power-status.ts";
 
 export interface Observed {
-  readonly machine: Pick<NodeMachine, "arbiter" | "fencingProblems">;
+  readonly machine: Pick<NodeMachine, "arbiter" | "cib" | "fencingProblems">;
+  readonly preflightAgeMs: () => number;
   readonly powers: Pick<PowerCheck, "latest">;
   readonly monitor: Pick<PowerMonitor, "checkSoon">;
 }
 
-export function serveObservations(rpc: PeerRpc, { machine, powers, monitor }: Observed): void {
+export function serveObservations(rpc: PeerRpc, { machine, powers, monitor, preflightAgeMs }: Observed): void {
   const self = thisMachine();
   rpc.serve("observation", async () => {
-    const { readings, isComplete } = powers.latest;
+    const { readings, isComplete, ageMs } = powers.latest;
     if (!isComplete) monitor.checkSoon();
+
+    // Without fencing, the readings are neither renewed nor used.
+    const readingsAgeMs = propertiesOf(machine.cib, momentNow()).fencingEnabled ? ageMs : 0;
+    const arbiterAgeMs = nowMs() - (machine.arbiter?.checkedMs ?? Number.POSITIVE_INFINITY);
     return {
+      ageMs: Math.round(Math.max(readingsAgeMs, arbiterAgeMs, preflightAgeMs())),
       ...given({ reachesArbiter: machine.arbiter?.reachable }),
       ...powersMessage(self, readings),
       fencingProblems: machine.fencingProblems.map((text) => text.slice(0, MAX_RPC_TEXT)),

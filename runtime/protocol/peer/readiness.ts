@@ -16,6 +16,8 @@ export const ownObservationSchema = Type.Object(
   {
     /** Absent without an arbiter, and until it was asked. */
     reachesArbiter: Type.Optional(Type.Boolean()),
+    /** Of its oldest power reading, preflight result or answer of the arbiter. */
+    ageMs: Type.Optional(Type.Number({ minimum: 0 })),
     fencingProblems: Type.Array(Type.String({ maxLength: 4_096 }), { maxItems: 1_024 }),
   },
   closed,

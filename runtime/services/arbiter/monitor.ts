@@ -41,6 +41,8 @@ export interface ArbiterStatus {
   readonly text: string;
   /** A requested check has no result yet. */
   readonly isChecking?: true;
+  /** When `reachable` was last found. */
+  readonly checkedMs?: number;
 }
 
 export type ArbiterMonitorInput =
@@ -75,7 +77,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #pending: Pending | undefined;
   #nextMs: number | undefined;
   #count = 0;
-  #reachable: { readonly yes: boolean; readonly text: string } | undefined;
+  #reachable: { readonly yes: boolean; readonly text: string; readonly checkedMs: number } | undefined;
   #held: Lineage | undefined;
   /** The state of a requested check. One that had begun before the request does not count. */
   #request: "due" | "running" | undefined;
@@ -108,7 +110,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     ];
     return {
       votes,
-      ...(reachable === undefined ? {} : { reachable: reachable.yes }),
+      ...(reachable === undefined ? {} : { reachable: reachable.yes, checkedMs: reachable.checkedMs }),
       ...(isOurs ? { given: { members: held.members, primaryNumber: held.number } } : {}),
       ...(this.#request === undefined ? {} : { isChecking: true }),
       text: texts.join("; "),
@@ -198,7 +200,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     if (this.#request === "running") this.#request = undefined;
 
     if (outcome.outcome === "error" || outcome.outcome === "timeout") {
-      this.#setReachable(false, outcome.reason);
+      this.#setReachable(false, outcome.reason, nowMs);
       this.#nextMs = nowMs + RETRY_MS;
     } else if (pending.kind === "set-up") {
       if (outcome.outcome === "replaced") this.#testPrecondition(pending.setUp);
@@ -207,14 +209,18 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       if (outcome.outcome === "conflict") this.#grantVote(pending.setUp.register);
       else this.#reportUnsafe(nowMs);
     } else if (outcome.outcome === "read" || outcome.outcome === "absent") {
-      this.#setReachable(true, "");
+      this.#setReachable(true, "", nowMs);
       this.#evaluate(outcome.outcome === "read" ? outcome : undefined, nowMs);
     }
   }
 
-  #setReachable(yes: boolean, reason: string): void {
+  #setReachable(yes: boolean, reason: string, checkedMs: number): void {
     const before = this.#reachable;
-    this.#reachable = { yes, text: yes ? "it can be asked from here" : `it cannot be asked from here: ${reason}` };
+    this.#reachable = {
+      yes,
+      checkedMs,
+      text: yes ? "it can be asked from here" : `it cannot be asked from here: ${reason}`,
+    };
     if (before?.yes === yes || (before === undefined && yes)) return;
     const text = yes
       ? "The arbiter can be asked from this node again."

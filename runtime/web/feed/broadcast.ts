@@ -88,5 +88,9 @@ function isRepetition(before: Snapshot, after: Snapshot): boolean {
   if (Math.abs(after.status.epochMs - epochMs) >= MAX_SNAPSHOT_AGE_MS) return false;
   // The version first, which spares most changes a second comparison of everything.
   if (diff(version, after.status.version) !== undefined) return false;
-  return diff(before, { ...after, status: { ...after.status, epochMs } }) === undefined;
+  return diff(withoutTimes(before), withoutTimes(after)) === undefined;
+}
+
+function withoutTimes({ status: { readiness, ...status }, ...snapshot }: Snapshot) {
+  return { ...snapshot, status: { ...status, epochMs: 0, readiness: { ...readiness, ageMs: 0 } } };
 }

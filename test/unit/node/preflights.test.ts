@@ -130,6 +130,27 @@ test("rounds repeat, and write only when a result changes", async () => {
   assert.deepEqual([await refreshed, node.writes.length], ["ready", 2]);
 });
 
+test("the age is that of the oldest check, and a round renews it", async () => {
+  const node = start({ resources: primitive("app") + primitive("active"), running: ["active"] });
+  const seconds = () => Math.round(node.preflights.ageMs / 1_000);
+  await node.pass(40_000);
+  assert.equal(seconds(), 40);
+  await node.pass(ROUND_MS - 35_000);
+  assert.equal(seconds(), 5);
+});
+
+test("only a plugin that lacks something on this node is known to fail without further harm", async () => {
+  const script = primitive("script").replace('provider="systole"', 'provider="heartbeat"');
+  const resources = ["file", "local", "other"].map((id) => primitive(id)).join("") + script;
+  const causes = { file: "file", local: "local", script: "file" };
+  const node = start({ resources }, (id) => lacks(causes[id]));
+  await node.pass();
+  const contained = ["file", "local", "other", "script"].filter(
+    (id) => preflightOf(node.host.cib, id, "n1", MOMENT).isContained,
+  );
+  assert.deepEqual(contained, ["file"]);
+});
+
 test("the attribute causes neither a transition nor an alert", async () => {
   const node = start({ resources: primitive("app") });
   await node.pass();

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import type { Snapshot } from "../../../web/contract.ts";
 import { href } from "../../data/route.ts";
-import { counted, thousands } from "../../ui/format.tsx";
+import { counted, Time, thousands } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 
 const LEVELS = { good: "Healthy", warn: "Warning", bad: "Critical" } as const;
@@ -55,6 +55,12 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
       {status.readiness !== undefined && (
         <a class="overview-readiness" href={href("what-if")}>
           <strong>Failover</strong> {status.readiness.text}
+          {status.readiness.verdict === "survives" && status.readiness.ageMs !== undefined && (
+            <span class="muted">
+              {" "}
+              Checked <Time epochMs={status.epochMs - status.readiness.ageMs} />
+            </span>
+          )}
         </a>
       )}
     </section>

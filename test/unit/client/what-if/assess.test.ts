@@ -12,7 +12,7 @@ import { location, lose, lossOf, observedSnapshot, pairs, type Setup, service, s
 
 const WEB = { resources: service("web"), constraints: location("web", "n1", 100) + location("web", "n2", 50) };
 const OPTIONS = { timeout: 120_000 };
-const MISSING = { state: "not-ready", reason: "The program is missing." } as const;
+const MISSING = { state: "not-ready", reason: "The program is missing.", isContained: true } as const;
 const WITHOUT_RULES = { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false };
 
 /** The verdict for each node, and the faults. */
@@ -39,18 +39,35 @@ test("a loss is survived only if all that it depends on is verified", OPTIONS, (
   );
 });
 
-for (const [name, unready, properties, verdict, home] of [
-  ["the next node takes over", ["n2"], {}, "unknown", ["n3"]],
+const RETRIED = { "start-failure-is-fatal": false };
+const onFail = (policy: string) =>
+  service("web", {}, `<operations><op id="web-start" name="start" interval="0" on-fail="${policy}"/></operations>`);
+
+for (const [name, unready, setup, verdict, home] of [
+  ["the next node takes over", ["n2"], {}, "survives", ["n3"]],
   ["no node is left", ["n2", "n3"], {}, "fails", []],
-  ["the start is retried there forever", ["n2"], { "start-failure-is-fatal": false }, "fails", []],
+  ["the start is retried there forever", ["n2"], { properties: RETRIED }, "fails", []],
+  [
+    "the next node takes over at the migration threshold",
+    ["n2"],
+    { properties: RETRIED, resources: service("web", { "migration-threshold": 3 }) },
+    "survives",
+    ["n3"],
+  ],
+  ["on-fail=standby leads to the next node", ["n2"], { resources: onFail("standby") }, "survives", ["n3"]],
+  ["on-fail=stop keeps it down", ["n2"], { resources: onFail("stop") }, "fails", []],
+  ["on-fail=block keeps it down", ["n2"], { resources: onFail("block") }, "fails", []],
+  ["on-fail=fence ends quorum", ["n2"], { resources: onFail("fence") }, "fails", []],
 ] as const) {
   test(`after a start that fails its preflight, ${name}`, OPTIONS, () => {
-    const cluster = settledCluster({ ...WEB, properties });
+    const cluster = settledCluster({ ...WEB, ...setup });
     const snapshot = observedSnapshot(cluster, Object.fromEntries(unready.map((node) => [node, MISSING])));
     const faults = unready.map((node) => `preflight@${node}`);
     assert.equal(outcome(snapshot), [verdict, "survives survives", ...faults].join(" "));
-    const [effect] = lossOf(snapshot, "n1").effects;
-    assert.deepEqual([effect?.to, effect?.reasons[0]?.code], [home, verdict === "fails" ? "preflight" : undefined]);
+    const { effects, warnings, downtime } = lossOf(snapshot, "n1");
+    const noted = verdict === "fails" ? effects[0]?.reasons : warnings;
+    assert.deepEqual([effects[0]?.to, noted?.[0]?.code], [home, "preflight"]);
+    assert.equal(downtime?.isLowerBound, verdict === "fails" ? undefined : true);
 
     cluster.onAgentCall = (node, { verb, resource }) =>
       verb === "start" && resource.id === "web" && unready.some((one) => one === node)
@@ -63,6 +80,20 @@ for (const [name, unready, properties, verdict, home] of [
     );
   });
 }
+
+test("a failed start is a doubt if it may be fatal, or gets its node fenced", OPTIONS, () => {
+  const { isContained: _, ...ofScript } = MISSING;
+  assert.equal(lossOf(observedSnapshot(settledCluster(WEB), { n2: ofScript }), "n1").verdict, "unknown");
+
+  const five = settledCluster({ ...WEB, resources: onFail("fence"), count: 5 });
+  assert.equal(lossOf(observedSnapshot(five, { n2: MISSING }), "n1").verdict, "unknown");
+});
+
+test("a failed start is followed although another instance serves", OPTIONS, () => {
+  const resources = `<clone id="webs">${pairs("meta_attributes", "webs-meta", { "clone-max": 2 })}${onFail("fence")}</clone>`;
+  const cluster = settledCluster({ resources, constraints: location("webs", "n1", 100) + location("webs", "n3", 100) });
+  assert.notEqual(lossOf(observedSnapshot(cluster, { n2: MISSING }), "n1").verdict, "survives");
+});
 
 test("a deliberate configuration fails without a fault, and a lack of capacity with one", OPTIONS, () => {
   const of = (setup: Setup) => outcome(observedSnapshot(settledCluster(setup)));
