@@ -10,11 +10,16 @@ import type { EditPlan } from "../model/edits/plan.ts";
 import { orThrow, refused } from "../os/errors.ts";
 import { withStoredDeviceTypes } from "./agents/device-names.ts";
 import { withClusterProperties } from "./cib/presentation.ts";
-import type { CibStore, ProcessContext } from "./context.ts";
+import type { CibStore, ProcessContext, ToolContext } from "./context.ts";
+import { dangerPrinter } from "./dangers.ts";
 import { ToolError } from "./exit-codes.ts";
 
 /** Changes go through the client library, with its checks and vetoes. */
-export function liveStore(session: () => Promise<Session>, tool: string): CibStore {
+export function liveStore(
+  session: () => Promise<Session>,
+  tool: string,
+  output: Pick<ToolContext, "printError">,
+): CibStore {
   return {
     isLive: true,
     read: async () => {
@@ -27,7 +32,8 @@ export function liveStore(session: () => Promise<Session>, tool: string): CibSto
         return { ...plan, edits: withStoredDeviceTypes(plan.edits) };
       };
       const { Change } = await import("../client/change/change.ts");
-      return (await new Change(await session(), { edit, force }).apply({ reason: tool, forceSwitchover })).after;
+      const options = { reason: tool, forceSwitchover, onDanger: dangerPrinter(tool, output) };
+      return (await new Change(await session(), { edit, force }).apply(options)).after;
     },
   };
 }

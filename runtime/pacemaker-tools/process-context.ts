@@ -39,7 +39,7 @@ export function processContext(tool: string, io: ToolIo): ToolContext & { close(
   const files: ProcessContext = { env, cibFile, session, readFile: (path) => readFile(path, io), writeFile };
   return {
     resource: env["OCF_RESOURCE_INSTANCE"] || undefined,
-    cib: cibFile === undefined ? liveStore(session, tool) : fileStore(cibFile, files),
+    cib: cibFile === undefined ? liveStore(session, tool, io) : fileStore(cibFile, files),
     print,
     printError,
     localNode: async () => localNode(await session()),

@@ -16,6 +16,7 @@ import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { changesOnlyDrbdFences, keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { type KeptState, recordName, safetyChanges } from "../../model/records/safety-state.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
+import { dangerPrinter } from "../dangers.ts";
 import { checkOutdated, epochsOf, findBase, isUndisturbed, mergedResult, refuseUnseenDeletions } from "./base.ts";
 import { callFailed } from "./failures.ts";
 import {
@@ -66,7 +67,8 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   // A transient attribute can put a node in standby.
   if (last?.attributes.length)
     await checkVetoes(session, before, withAttributeChanges(after, last.attributes), { onProgress });
-  const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress });
+  const onDanger = dangerPrinter(tool, context);
+  const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress, onDanger });
   for (const { node: target, name, value } of last?.attributes ?? []) await node.setAttribute(target, name, value, 0);
   for (const text of [...notes, ...warnings, ...deferred]) warn(text);
 }

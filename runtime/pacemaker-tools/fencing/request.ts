@@ -3,7 +3,7 @@
 // The response alone does not prove that. A request joins a fence that is under way, even one with another action. It ends without a fence if the target
 // has rebooted meanwhile. And the next coordinator carries it on if the target is the coordinator.
 
-import { fence } from "../../client/fencing.ts";
+import { type FenceOptions, fence } from "../../client/fencing.ts";
 import { queryReport, type Session } from "../../client/session.ts";
 import { nowMs } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
@@ -28,7 +28,11 @@ export function fulfils(record: FenceRecord, { node, action }: Omit<FenceRequest
 }
 
 /** @throws ToolError or SystoleError unless the fence was observed */
-export async function requestFence(session: Session, request: FenceRequest): Promise<void> {
+export async function requestFence(
+  session: Session,
+  request: FenceRequest,
+  options: Pick<FenceOptions, "onDanger"> = {},
+): Promise<void> {
   const { action, timeoutMs } = request;
   const deadlineMs = nowMs() + timeoutMs;
   let { node } = request;
@@ -43,7 +47,7 @@ export async function requestFence(session: Session, request: FenceRequest): Pro
     return true;
   };
   const response = await withDeadline(timeoutMs, (signal) =>
-    fence(session, node, { action, signal, confirmNode }).catch((error: unknown) => {
+    fence(session, node, { ...options, action, signal, confirmNode }).catch((error: unknown) => {
       if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
       throw error;
     }),

@@ -5,6 +5,7 @@ import { confirmFenced } from "../../client/fencing.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import type { FenceAction } from "../../services/fencer/types.ts";
+import { dangerPrinter } from "../dangers.ts";
 import { type Exit, ToolError, toToolError } from "../exit-codes.ts";
 import { cleanupEdits, completedEpochMs, hasTarget } from "../fencing/events.ts";
 import { deregisterLevel, registerLevel } from "../fencing/levels.ts";
@@ -89,7 +90,8 @@ async function runFence(action: FenceAction, node: string, options: Given, outpu
   try {
     if (toleranceMs > 0 && (await isFencedRecently(output, node, action, toleranceMs))) return;
     await sleep(delayMs);
-    await requestFence(await taggedSession(options, output), { node, action, timeoutMs });
+    const onDanger = dangerPrinter("stonith_admin", output);
+    await requestFence(await taggedSession(options, output), { node, action, timeoutMs }, { onDanger });
   } catch (error) {
     const { exit, message } = toToolError(error);
     throw new ToolError(exit, `Couldn't ${action === "on" ? "unfence" : "fence"} ${node}: ${message}`);
