@@ -11,7 +11,7 @@ import { effectiveQuorum } from "../kernel/quorum/effective.ts";
 import { recordSince } from "../model/availability/totals.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
-import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
+import { twoNodesProblems } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { Recorder } from "../node/availability/recorder.ts";
@@ -232,7 +232,9 @@ async function findProblems(deps: NodeApiDeps, configuration: Element): Promise<
 }
 
 function quorumProblems({ host, config }: NodeApiDeps): Problem[] {
-  return lacksFailover(config, host.standing?.view.backendVotes) ? [twoNodesProblem(config.quorum)] : [];
+  // A node that is being added has no vote in the CIB yet.
+  const quorum = { ...quorumUnder(host.cib, config.quorum), nodes: config.nodes };
+  return twoNodesProblems({ ...config, quorum }, host.standing?.view);
 }
 
 /** @throws SystoleError `not-found` */

@@ -6,8 +6,10 @@ import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
 import type { ApplyOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
-import { departureDangers } from "./nodes/departure.ts";
+import { type NodeReadiness, readinessOf } from "./diagnostics/fencing-readiness.ts";
+import { warnOfDeparture } from "./nodes/departure.ts";
 import { queryReport, type Session, sendRequest } from "./session.ts";
+import { observationsOf } from "./what-if/observations.ts";
 
 /** The node waits for its peers a little longer than a power check takes. */
 const STATUS_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS + 15_000;
@@ -49,8 +51,7 @@ async function confirmedNode(
   const report = await queryReport(connection);
   const { cib, nodes } = report;
   const node = nodes.some((one) => one.name === name) ? name : orThrow(findNode(cib, name)).name;
-  const dangers = isRemoved ? departureDangers(report, node) : [];
-  if (dangers.length > 0) await onDanger?.(dangers);
+  if (isRemoved) await warnOfDeparture(connection, report, node, onDanger);
   if (confirmNode && !(await confirmNode(node))) throw refused("not-confirmed", `Nothing was done to ${node}.`);
   return node;
 }
@@ -59,21 +60,28 @@ export type FencingStatus = ApiResult<"fencing">;
 export type DeviceStatus = FencingStatus["nodes"][number]["devices"][number];
 
 /** Has each node read the power state of all others. Switches nothing. */
+export function readFencingBoard(connection: Connection): Promise<FencingStatus> {
+  return connection.call("fencing", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+}
+
+export interface RatedFencing {
+  readonly epochMs: number;
+  readonly board: FencingStatus;
+  readonly ratings: readonly NodeReadiness[];
+  /** Every node can be fenced from every other. A single node needs no fencing. */
+  readonly ready: boolean;
+}
+
+export async function rateFencing(connection: Connection): Promise<RatedFencing> {
+  const board = await readFencingBoard(connection);
+  const [report, observations] = await Promise.all([queryReport(connection), observationsOf(connection)]);
+
+  const ratings = readinessOf(board, report, observations);
+  const ready = ratings.length === 1 || ratings.every(({ isUsable }) => isUsable);
+  return { epochMs: report.epochMs, board, ratings, ready };
+}
+
 export async function fencingStatus(connection: Connection): Promise<FencingStatus & { readonly ready: boolean }> {
-  const status = await connection.call("fencing", {}, { timeoutMs: STATUS_TIMEOUT_MS });
-  return { ...status, ready: isReady(status) };
-}
-
-/** Every node can be fenced from every other. A single node needs no fencing. */
-function isReady({ nodes, silent, readers }: FencingStatus): boolean {
-  if (nodes.length === 1) return true;
-  // A node that has just responded is not off.
-  if (nodes.some(({ name, devices }) => readers.includes(name) && devices.some(readsOff))) return false;
-  const isUsable = ({ readings, machine }: DeviceStatus): boolean =>
-    machine !== "other" && readings.every(({ power }) => power === "on" || power === "off");
-  return silent.length === 0 && nodes.every(({ devices }) => devices.length > 0 && devices.every(isUsable));
-}
-
-export function readsOff({ readings }: DeviceStatus): boolean {
-  return readings.some(({ power }) => power === "off");
+  const { board, ready } = await rateFencing(connection);
+  return { ...board, ready };
 }

@@ -1,7 +1,9 @@
 // The warning for a cluster of two nodes in which one node cannot continue alone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
-import type { BackendVotes } from "../kernel/membership/view.ts";
+import type { View } from "../kernel/membership/view.ts";
+import { effectiveQuorum, holdsQuorumAlone } from "../kernel/quorum/effective.ts";
+import type { QuorumConfig } from "../kernel/quorum/types.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
 import type { Problem } from "./validate/problem.ts";
 
@@ -17,29 +19,25 @@ export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY)
   return `With the tie breaker, only the node with the lowest id goes on alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
 }
 
-/**
- * True for two nodes without twoNode, arbiter or quorum device. `autoTieBreaker` does not count: it survives the loss of only one of them.
- * `engine`: the votes of the backend's cluster engine, if it has one.
- */
-export function lacksFailover(
-  config: {
-    readonly nodes: readonly unknown[];
-    readonly quorum: { readonly twoNode: boolean };
-    readonly arbiter?: object;
-  },
-  engine?: BackendVotes,
-): boolean {
-  const isDecidedByEngine = engine?.twoNode === true || engine?.device !== undefined;
-  return config.nodes.length === 2 && !config.quorum.twoNode && config.arbiter === undefined && !isDecidedByEngine;
-}
-
 function warning(text: string): Problem {
   return { severity: "warning", code: "two-nodes", element: "nodes", path: "/cib/configuration/nodes", text };
 }
 
-/** For a running cluster, whose quorum settings are known. */
-export function twoNodesProblem({ autoTieBreaker }: { readonly autoTieBreaker: boolean }): Problem {
-  return warning(noFailoverText(autoTieBreaker));
+/** For two nodes without an arbiter or a quorum device, unless each has quorum alone. `view` brings the votes of the backend's cluster engine. */
+export function twoNodesProblems(
+  config: { readonly quorum: Omit<QuorumConfig, "fencing">; readonly arbiter?: object },
+  view?: View,
+): Problem[] {
+  const rules = effectiveQuorum({ ...config.quorum, fencing: true }, view);
+  const { nodes, deviceVotes, tieBreaker } = rules;
+  if (nodes.length !== 2 || config.arbiter !== undefined || deviceVotes !== undefined) return [];
+
+  const [first, second] = nodes.filter(({ id }) => holdsQuorumAlone(rules, [id]));
+  if (second !== undefined) return [];
+  if (first === undefined) return [warning(noFailoverText(false))];
+  if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(noFailoverText(true))];
+  const text = `Only the node with more votes goes on alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;
+  return [warning(text)];
 }
 
 /** For a file, which has no quorum settings. `isOurs`: a Systole cluster wrote it, and has given this advice already. */

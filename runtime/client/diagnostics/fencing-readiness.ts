@@ -1,16 +1,15 @@
-// Rates each node by the power readings of `systole fencing`: could the others fence it now?
+// Rates each node for `systole fencing` and the console: the readiness assessment's judgement of its fence, beside the readings behind it.
 
-import type { ClusterStatus } from "../../model/status/schema.ts";
-import { type DeviceStatus, type FencingStatus, readsOff } from "../fencing.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
+import { rateReading } from "../../protocol/peer/power-status.ts";
+import type { Observation } from "../../protocol/peer/readiness.ts";
+import { deviceProspect, type FenceInput, fenceProspect, mustBeOn } from "../what-if/fencing.ts";
+import { type NamedNode, survivorsOf } from "../what-if/survivors.ts";
 
-/** BMCs, which lose power together with their server. */
-export const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
-
-export const NO_READER = "No other node is online that could fence it.";
-const NO_QUORUM = "This partition has no quorum, so it does not fence.";
-export const NO_DEVICE = "No fence device can switch it. Add one, or correct its pcmk_host_map or pcmk_host_list.";
-export const OTHER_MACHINE =
-  "would switch ANOTHER MACHINE: its UUID is not that of this node. Correct pcmk_host_map, or the address";
+type FencingBoard = ApiResult<"fencing">;
+type DeviceStatus = FencingBoard["nodes"][number]["devices"][number];
 
 /** The nodes that got the same result from a device. */
 export interface ReadingGroup {
@@ -24,50 +23,69 @@ export interface ReadingGroup {
 
 export interface NodeReadiness {
   readonly node: string;
-  /** `at risk`: some device works from some node, but not all do. `unknown`: a node that could tell did not respond. */
+  /** `at risk`: the fence would work, but not every device does from every node. `unknown`: a reading is missing. */
   readonly verdict: "ready" | "at risk" | "not ready" | "unknown";
+  /** Every device works from every other member. Unlike the verdict, this holds without quorum too. */
+  readonly isUsable: boolean;
   readonly devices: readonly (Omit<DeviceStatus, "readings"> & { readonly readings: readonly ReadingGroup[] })[];
   readonly notes: readonly string[];
 }
 
-/** `nodes` tell why a node has no device. */
 export function readinessOf(
-  board: FencingStatus,
-  { nodes, quorum }: Pick<ClusterStatus, "nodes" | "quorum">,
+  board: FencingBoard,
+  { standing, ...rest }: StatusReport,
+  observations: readonly Observation[] = [],
 ): NodeReadiness[] {
-  return board.nodes.map(({ name, devices }) => {
-    const isOnline = board.readers.includes(name);
-    const grouped = devices.map((device) => ({ ...device, readings: groupsOf(device, isOnline) }));
-    const silent = board.silent.filter((other) => other !== name);
-    const rated = (verdict: NodeReadiness["verdict"], ...notes: string[]) => ({
-      node: name,
-      verdict,
-      devices: grouped,
-      notes,
-    });
-    const gap = nodes.find((node) => node.name === name)?.unfenceable;
-    if (gap !== undefined) return rated("not ready", gap);
-    if (board.readers.every((reader) => reader === name) && silent.length === 0) return rated("not ready", NO_READER);
-    if (quorum.established && !quorum.quorate) return rated("not ready", NO_QUORUM);
-    if (devices.length === 0) return silent.length > 0 ? rated("unknown") : rated("not ready", NO_DEVICE);
-    const misdirected = devices.filter(({ machine }) => machine === "other").map(({ id }) => `${id} ${OTHER_MACHINE}.`);
-    const notes = [...misdirected, ...deviceNotes(devices, isOnline)];
-    const readings = grouped.flatMap((device) => device.readings);
-    if (misdirected.length > 0 || readings.every(({ isWrong }) => isWrong)) return rated("not ready", ...notes);
-    if (readings.some(({ isWrong }) => isWrong)) return rated("at risk", ...notes);
-    return rated(silent.length > 0 ? "unknown" : "ready", ...notes);
-  });
+  if (standing === undefined) {
+    const notes = [`${rest.node.name} has not joined its cluster yet.`];
+    return rest.nodes.map(({ name }) => ({ node: name, verdict: "unknown", isUsable: false, devices: [], notes }));
+  }
+
+  const input = { report: { ...rest, standing }, moment: momentAt(rest.epochMs, localZone), board, observations };
+  return rest.nodes.map((node) => rateNode(input, node));
 }
 
-function groupsOf({ readings }: DeviceStatus, isOnline: boolean): ReadingGroup[] {
+function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: NamedNode): NodeReadiness {
+  const { board } = input;
+  const survivors = survivorsOf(input, node);
+  const { outlook, warnings, doubts } = deviceProspect(input, node, survivors);
+  const read = board.nodes.find(({ name }) => name === node.name)?.devices ?? [];
+  const ratingsOf = ({ id, readings }: DeviceStatus) =>
+    readings.map((reading) => rateReading(reading, mustBeOn(input, id, node)));
+
+  const ratings = new Set(read.flatMap(ratingsOf));
+  const misdirected = read.filter(({ machine }) => machine === "other");
+  const wronglyOff = read.filter((device) => ratingsOf(device).includes("wrongly-off"));
+  const isFaulty = ratings.has("fails") || misdirected.length + wronglyOff.length > 0;
+  const isPartial = doubts.length > 0 || ratings.has("skipped") || board.silent.some((name) => name !== node.name);
+  const ofReadings = isFaulty ? "at risk" : isPartial ? "unknown" : "ready";
+  const ofDevices = outlook.code === "ready" ? ofReadings : "not ready";
+
+  // Devices are tested before fencing is enabled, so that alone does not count against them.
+  const fence = fenceProspect(input, node, survivors).outlook;
+  const obstacles = [outlook, fence].filter(({ code }) => code !== "ready");
+  // The readings say all that the other warnings do.
+  const remarks = [...obstacles, ...warnings.filter(({ code }) => code === "bmc-only")].map(({ text }) => text);
+  if (read.length === 0 && outlook.code === "ready") remarks.push("No other member has read its power state.");
+  return {
+    node: node.name,
+    verdict: fence.code === "no-quorum" ? "not ready" : ofDevices,
+    isUsable: ofDevices === "ready",
+    devices: read.map((device) => ({ ...device, readings: groupsOf(device, mustBeOn(input, device.id, node)) })),
+    notes: [...new Set(remarks), ...misdirected.map(misdirectedNote), ...wronglyOff.map(wronglyOffNote)],
+  };
+}
+
+function groupsOf({ readings }: DeviceStatus, isOn: boolean): ReadingGroup[] {
   const groups = new Map<string, ReadingGroup>();
-  for (const { from, power, problem, tookMs } of readings) {
+  for (const reading of readings) {
+    const { from, power, problem, tookMs } = reading;
     const result = power ?? "failed";
     const key = `${result} ${problem}`;
     const before = groups.get(key);
     groups.set(key, {
       result,
-      isWrong: result !== "on" && (result !== "off" || isOnline),
+      isWrong: rateReading(reading, isOn) !== "works",
       from: [...(before?.from ?? []), from],
       slowestMs: Math.max(before?.slowestMs ?? 0, tookMs),
       ...(problem === undefined ? {} : { problem }),
@@ -76,17 +94,10 @@ function groupsOf({ readings }: DeviceStatus, isOnline: boolean): ReadingGroup[]
   return [...groups.values()];
 }
 
-/** Warnings about the devices of one node. */
-export function deviceNotes(devices: readonly DeviceStatus[], isOnline: boolean): string[] {
-  const notes = devices
-    .filter((device) => isOnline && readsOff(device))
-    .map(
-      ({ id }) =>
-        `${id} reads "off", but this node is on. If the node runs on another supply, as after a fence that failed halfway, switch this one on. Otherwise ${id} is WRONG: check its machine or outlet for the node (pcmk_host_map).`,
-    );
-  if (!devices.every(({ type }) => BMC_TYPES.test(type))) return notes;
-  return [
-    ...notes,
-    "When this server loses all power, nothing can read that it is off. A device of another kind closes this gap.",
-  ];
+function misdirectedNote({ id }: DeviceStatus): string {
+  return `${id} would switch ANOTHER MACHINE: its UUID is not that of this node. Correct pcmk_host_map, or the address.`;
+}
+
+function wronglyOffNote({ id }: DeviceStatus): string {
+  return `${id} reads "off", but this node is on. If the node runs on another supply, as after a fence that failed halfway, switch this one on. Otherwise ${id} is WRONG: check its machine or outlet for the node (pcmk_host_map).`;
 }

@@ -1,35 +1,98 @@
 // What the other nodes lose when a member leaves: their quorum, or the means to fence one another.
 
+import { childNamed } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { noFailoverText } from "../../model/two-nodes.ts";
+import { isTrue } from "../../model/values/text.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { nodeState, transientAttribute } from "../../services/attributes/edits.ts";
+import { INCARNATION } from "../../services/controller/status/node-states.ts";
 import { usableLevels } from "../../services/fence-coverage.ts";
-import { type JoinedReport, membersOf, survivorsOf } from "../what-if/survivors.ts";
+import type { ApplyOptions } from "../change/types.ts";
+import type { Connection } from "../connection.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { observationsOf } from "../what-if/observations.ts";
+import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../what-if/survivors.ts";
+import type { Finding } from "../what-if/types.ts";
 import { someNames } from "../what-if/wording.ts";
-import { stoppingNodes } from "./quorum-loss.ts";
+
+/** The members that have announced their stop, by a transient attribute. */
+export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusReport["nodes"] {
+  return nodes.filter(({ id }) => {
+    const member = standing?.view.members.find((one) => one.id === id);
+    // For a moment, a node that has returned still has the attributes of its previous incarnation.
+    const recorded = nodeState(cib, `${id}`)?.attributes[INCARNATION];
+    if (member === undefined || Number(recorded ?? member.incarnation) !== member.incarnation) return false;
+    const attribute = (name: string) => transientAttribute(cib, `${id}`, name);
+    return isTrue(attribute("maintenance")) || Number(attribute("shutdown")) > 0;
+  });
+}
+
+/** Best effort, because a node must be stoppable whatever its peers do. Undefined before the node has joined. */
+export async function quorumInputOf(
+  connection: Connection,
+  { standing, ...rest }: StatusReport,
+): Promise<QuorumInput | undefined> {
+  if (standing === undefined) return undefined;
+  const report = { ...rest, standing };
+
+  const quorum = report.quorum ?? (await rulesOfOlderNode(connection, report));
+  const observations = report.arbiter?.votes ? await observationsOf(connection).catch(() => []) : [];
+  return { report: { ...report, ...given({ quorum }) }, moment: momentAt(report.epochMs, localZone), observations };
+}
+
+/** An earlier release reveals the quorum rules of two nodes only in the problem `two-nodes`. */
+async function rulesOfOlderNode(
+  connection: Connection,
+  { nodes, standing, arbiter, cib }: JoinedReport,
+): Promise<StatusReport["quorum"]> {
+  const configuration = childNamed(cib, "configuration");
+  const isPair = nodes.length === 2 && standing.expectedVotes === 2 && arbiter === undefined;
+  if (!isPair || configuration === undefined) return undefined;
+
+  const checked = await connection
+    .call("cib-check", { configuration }, { timeoutMs: QUERY_TIMEOUT_MS })
+    .catch(() => undefined);
+  if (checked === undefined) return undefined;
+
+  const text = checked.problems.find(({ code }) => code === "two-nodes")?.text;
+  const [twoNode, autoTieBreaker] = [text === undefined, text === noFailoverText(true)];
+  if (!twoNode && !autoTieBreaker && text !== noFailoverText(false)) return undefined;
+  return { neededVotes: twoNode ? 1 : 2, twoNode, waitForAll: twoNode, autoTieBreaker };
+}
+
+export async function warnOfDeparture(
+  connection: Connection,
+  report: StatusReport,
+  name: string,
+  onDanger: ApplyOptions["onDanger"],
+): Promise<void> {
+  const input = onDanger && (await quorumInputOf(connection, report));
+  const dangers = input === undefined ? [] : departureDangers(input, name);
+  if (dangers.length > 0) await onDanger?.(dangers.map(({ text }) => text));
+}
 
 /** Nodes that have announced their stop count as gone. */
-export function departureDangers({ standing, ...rest }: StatusReport, name: string): string[] {
-  if (standing?.quorate !== true) return [];
-  const report = { ...rest, standing };
+export function departureDangers(input: QuorumInput, name: string): Finding<"quorum-lost" | "fencing-lost">[] {
+  const { report, moment } = input;
   const node = membersOf(report).find((member) => member.name === name);
-  if (node === undefined) return [];
+  if (node === undefined || !report.standing.quorate) return [];
 
-  const moment = momentAt(report.epochMs, localZone);
-  const stopping = stoppingNodes(report).filter(({ id }) => id !== node.id);
-  const { nodes, outlook } = survivorsOf({ report, moment }, node, stopping);
+  const { nodes, outlook } = survivorsOf(input, node, stoppingNodes(report));
   const staying = nodes.map((one) => one.name);
-  if (outlook.code === "kept") return fencingDangers(report, moment, name, staying);
+  if (outlook.code === "kept")
+    return fencingDangers(report, moment, name, staying).map((text) => ({ code: "fencing-lost", text }));
   if (outlook.code === "last-node") return [];
 
   const { noQuorumPolicy } = propertiesOf(report.cib, moment);
   const keepsServices = noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore";
   const effect = keepsServices ? "Nothing is started or recovered there" : "Services stop there";
   const votes = `${outlook.votes} of ${outlook.expectedVotes} votes`;
-  return [
-    `Without ${name}, quorum ${outlook.code === "unknown" ? "may be" : "is"} lost on ${someNames(staying)} (${votes}). ${effect} until it is back (no-quorum-policy is ${noQuorumPolicy}).`,
-  ];
+  const text = `Without ${name}, quorum ${outlook.code === "unknown" ? "may be" : "is"} lost on ${someNames(staying)} (${votes}). ${effect} until it is back (no-quorum-policy is ${noQuorumPolicy}).`;
+  return [{ code: "quorum-lost", text }];
 }
 
 function fencingDangers({ cib }: JoinedReport, moment: Moment, leaving: string, staying: readonly string[]): string[] {

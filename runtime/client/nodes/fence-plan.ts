@@ -5,13 +5,14 @@ import { orThrow } from "../../os/errors.ts";
 import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
-import { queryCib } from "../session.ts";
+import { queryCib, queryReport } from "../session.ts";
 import { type Effect, type Finding, isOutage } from "../what-if/types.ts";
 import { whatIf } from "../what-if/what-if.ts";
+import { departureDangers, quorumInputOf } from "./departure.ts";
 
 export interface FencePlan {
   readonly node: string;
-  /** The loss of quorum, a fence that cannot work, and the services that stay down. */
+  /** The loss of quorum or fencing, a fence that cannot work, and the services that stay down. */
   readonly risks: readonly Finding[];
   readonly warnings: readonly string[];
   readonly effects: readonly Effect[];
@@ -28,8 +29,11 @@ export async function planFence(connection: Connection, name: string): Promise<F
     return { node, risks, warnings: [`${node} is ${state} already.`], effects: [], harms: [] };
   }
   const { losses } = await whatIf(connection, { node, readDevices: false });
+  const input = await quorumInputOf(connection, await queryReport(connection));
+  const dangers = input === undefined ? [] : departureDangers(input, node);
   const risks = losses.flatMap(({ quorum, fencing, effects }) => [
-    ...(quorum.code === "kept" ? [] : [{ code: "quorum-lost", text: quorum.text }]),
+    ...dangers,
+    ...(quorum.code === "kept" || dangers.length > 0 ? [] : [{ code: "quorum-lost", text: quorum.text }]),
     ...(fencing.code === "ready" || fencing.code === "no-quorum" ? [] : [{ code: "unfenceable", text: fencing.text }]),
     ...outages(effects),
   ]);

@@ -14,9 +14,9 @@ import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
-import { departureDangers } from "./departure.ts";
+import { stoppingNodes, warnOfDeparture } from "./departure.ts";
 import { keepTickets } from "./kept-tickets.ts";
-import { checkQuorumLoss, stoppingNodes } from "./quorum-loss.ts";
+import { checkQuorumLoss } from "./quorum-loss.ts";
 
 /** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
 const ANNOUNCE_TIMEOUT_MS = 5_000;
@@ -42,7 +42,7 @@ export interface StoppingNode {
 /** Resolves once the node has accepted the request. */
 export async function stopNode(session: Session, options: StopNodeOptions = {}): Promise<StoppingNode> {
   const { node } = session.hello;
-  await (options.keepServices ? unmanageServices : warnOfDeparture)(session, options);
+  await (options.keepServices ? unmanageServices : warnOfStop)(session, options);
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
   const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
@@ -64,10 +64,9 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   };
 }
 
-async function warnOfDeparture(session: Session, { onDanger }: StopNodeOptions): Promise<void> {
+async function warnOfStop(session: Session, { onDanger }: StopNodeOptions): Promise<void> {
   const report = onDanger && (await reportIfAvailable(session));
-  const dangers = report === undefined ? [] : departureDangers(report, session.hello.node);
-  if (dangers.length > 0) await onDanger?.(dangers);
+  if (report !== undefined) await warnOfDeparture(session, report, session.hello.node, onDanger);
 }
 
 async function cibIfAvailable(session: Session): Promise<Element | undefined> {

@@ -3,15 +3,17 @@
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
-import { NO_TIME } from "../../protocol/peer/power-status.ts";
+import { rateReading } from "../../protocol/peer/power-status.ts";
 import { usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { formatFalseOff } from "../../services/fencer/trust.ts";
-import { BMC_TYPES } from "../diagnostics/fencing-readiness.ts";
 import { membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
+
+/** BMCs, which lose power together with their server. */
+const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
 
 export interface FenceInput extends QuorumInput {
   /** Without it, the configuration alone is judged. */
@@ -27,10 +29,19 @@ export interface FenceProspect {
 }
 
 export function fenceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
+  const { fencingEnabled, noQuorumPolicy } = propertiesOf(input.report.cib, input.moment);
+  if (!fencingEnabled) return withoutFencing(target.name, survivors);
+
+  const prospect = deviceProspect(input, target, survivors);
+  const mayFence = survivors.standing.quorate || noQuorumPolicy === "ignore";
+  if (mayFence || prospect.outlook.code !== "ready") return prospect;
+  return impossible("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
+}
+
+/** Whether the devices would do it, if the survivors were to call them. */
+export function deviceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
   const { report, moment } = input;
   const { cib } = report;
-  const { fencingEnabled, noQuorumPolicy } = propertiesOf(cib, moment);
-  if (!fencingEnabled) return withoutFencing(target.name, survivors);
   if (survivors.nodes.length === 0) return impossible("no-caller", `No other node could fence ${target.name}.`);
   if (readDevices(cib, moment).length + readStoppedDevices(cib, moment).length === 0)
     return impossible("no-device", 'There is no fence device. Add one with "systole fence-device create".');
@@ -43,8 +54,6 @@ export function fenceProspect(input: FenceInput, target: NamedNode, survivors: S
   const level = levels[at];
   if (level === undefined)
     return impossible("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
-  if (!survivors.standing.quorate && noQuorumPolicy !== "ignore")
-    return impossible("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
@@ -59,6 +68,11 @@ export function fenceProspect(input: FenceInput, target: NamedNode, survivors: S
     warnings: [...skipped, ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []), ...bmcWarnings(levels)],
     doubts: (checks[at] ?? []).flatMap(({ doubt }) => doubt ?? []),
   };
+}
+
+/** A member runs. A storage device reads it as off all the same until it is unfenced. */
+export function mustBeOn({ report }: FenceInput, device: string, target: NamedNode): boolean {
+  return membersOf(report).some(({ id }) => id === target.id) && mustReadOn(report.cib, device, target.id);
 }
 
 function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
@@ -90,11 +104,12 @@ function callersInOrder({ nodes, standing }: Survivors): string[] {
 }
 
 function checkDevice(
-  { report, board, observations = [] }: FenceInput,
+  input: FenceInput,
   device: FenceDevice,
   target: NamedNode,
   callers: readonly string[],
 ): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
+  const { report, board, observations = [] } = input;
   const { id } = device;
   const falseOffs = report.nodes.map(({ name }) => `${formatFalseOff(id, name)}.`);
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
@@ -106,13 +121,14 @@ function checkDevice(
   if (status?.machine === "other")
     return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
   const [caller, ...others] = callers.filter((name) => mayCall(name, device, target.name, "off"));
-  const readings = (status?.readings ?? []).filter(({ problem }) => problem !== NO_TIME);
+  const isOn = mustBeOn(input, id, target);
+  const readings = (status?.readings ?? [])
+    .map((reading) => ({ ...reading, rating: rateReading(reading, isOn) }))
+    .filter(({ rating }) => rating !== "skipped");
   const own = readings.find(({ from }) => from === caller);
-  const isOnline = membersOf(report).some((member) => member.id === target.id);
-  if (isOnline && own?.power === "off" && mustReadOn(report.cib, id, target.id))
+  if (own?.rating === "wrongly-off")
     return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
-  const failing = readings.filter(({ power }) => power !== "on" && power !== "off");
-  if (own !== undefined && failing.includes(own)) {
+  if (own?.rating === "fails") {
     const problem = (own.problem ?? "it does not know the power state").replace(/\.$/, "");
     return { failure: `${id} fails from ${caller}: ${problem}.` };
   }
@@ -120,7 +136,9 @@ function checkDevice(
     const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" reads it.`;
     return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
-  const names = failing.map(({ from }) => from).filter((name) => others.includes(name));
+  const names = readings
+    .filter(({ from, rating }) => rating !== "works" && others.includes(from))
+    .map(({ from }) => from);
   if (names.length === 0) return {};
   const text = `${id} works from ${caller}, but fails from ${names.join(", ")}. "systole fencing" says why.`;
   return { warning: { code: "device-partly-failing", text } };

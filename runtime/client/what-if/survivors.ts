@@ -2,7 +2,8 @@
 
 import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
-import type { QuorumVerdict } from "../../kernel/quorum/types.ts";
+import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
+import type { QuorumConfig, QuorumVerdict } from "../../kernel/quorum/types.ts";
 import { evaluateQuorum } from "../../kernel/quorum/votes.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -76,34 +77,54 @@ function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMemb
   return { ...member, primaryNumber, seniority: member.seniority || primaryNumber };
 }
 
-function countVotes(
-  report: JoinedReport,
-  moment: Moment,
-  view: QuorumState["view"],
-  isGranted: boolean,
-): QuorumVerdict {
-  const { standing } = report;
+/** Whether the node has quorum when it starts while all others are down. */
+export function startsAlone({ report, moment }: QuorumInput, { id }: NamedNode): boolean {
+  const waits = report.quorum?.waitForAll === true && report.nodes.length > 1;
+  const coldView = { ...report.standing.view, members: [] };
+  return !waits && holdsQuorumAlone(effectiveQuorum(quorumConfigOf(report, moment), coldView), [id]);
+}
+
+function quorumConfigOf(report: JoinedReport, moment: Moment): QuorumConfig {
+  const { expectedVotes, view } = report.standing;
   const settings = {
     nodes: report.nodes,
-    expectedVotes: standing.expectedVotes - (view.backendVotes?.device ?? 0),
+    expectedVotes: expectedVotes - (view.backendVotes?.device ?? 0),
     twoNode: report.quorum?.twoNode ?? false,
     autoTieBreaker: report.quorum?.autoTieBreaker ?? false,
     // Only matters at a start of the whole cluster.
     waitForAll: false,
     acceptLoss: report.acceptsLoss,
   };
-  const config = quorumUnder(report.cib, settings, moment);
-  const promised = { promisedPrimary: 1, promisedMembers: standing.view.members, intact: true, fenced: [] };
+  return quorumUnder(report.cib, settings, moment);
+}
+
+function countVotes(
+  report: JoinedReport,
+  moment: Moment,
+  view: QuorumState["view"],
+  isGranted: boolean,
+): QuorumVerdict {
+  const config = quorumConfigOf(report, moment);
+  const promised = { promisedPrimary: 1, promisedMembers: report.standing.view.members, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
   return evaluateQuorum(config, view, states, { register: config.arbiter ?? "", number: Number(isGranted), text: "" });
+}
+
+/** An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones. */
+function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verdict: QuorumVerdict): boolean {
+  if (quorum !== undefined || verdict.arbiter !== "none") return false;
+  const unexplained = verdict.expectedVotes - nodes.reduce((sum, { votes }) => sum + votes, 0);
+  const deviceVotes = standing.view.backendVotes === undefined ? Math.max(0, unexplained) : 0;
+  return (verdict.votes + deviceVotes) * 2 >= verdict.expectedVotes;
 }
 
 function describe(
   report: JoinedReport,
   moment: Moment,
-  { quorate, votes, expectedVotes, quorumVotes, arbiter }: QuorumVerdict,
+  verdict: QuorumVerdict,
   nodes: readonly NamedNode[],
 ): Pick<QuorumOutlook, "code" | "text"> {
+  const { quorate, votes, expectedVotes, quorumVotes, arbiter } = verdict;
   const count = `${votes} of ${expectedVotes} votes`;
   if (!report.standing.quorate) return { code: "already-lost", text: "The cluster has no quorum even now." };
   if (nodes.length === 0) return { code: "last-node", text: "No other node is online." };
@@ -113,7 +134,7 @@ function describe(
     const how = arbiter === "granted" ? ", with the arbiter" : report.quorum?.twoNode ? ", by the two-node rule" : help;
     return { code: "kept", text: `Quorum is kept: ${count}${how}.` };
   }
-  if (report.quorum === undefined && arbiter === "none" && votes * 2 === expectedVotes) {
+  if (dependsOnUnreportedRule(report, verdict)) {
     const text = `${count} remain. ${report.node.name} runs an older release, which does not report whether that is a quorum.`;
     return { code: "unknown", text };
   }

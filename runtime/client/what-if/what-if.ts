@@ -7,11 +7,11 @@ import { runInSlices } from "../../os/concurrency.ts";
 import { hasCode, orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
-import type { Observation } from "../../protocol/peer/readiness.ts";
 import type { Connection } from "../connection.ts";
-import { fencingStatus } from "../fencing.ts";
+import { readFencingBoard } from "../fencing.ts";
 import { queryReport } from "../session.ts";
-import { CHECKUP_TIMEOUT_MS, QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
+import { observationsOf } from "./observations.ts";
 import type { JoinedReport, NamedNode } from "./survivors.ts";
 import type { WhatIfReport } from "./types.ts";
 
@@ -40,7 +40,7 @@ export async function whatIf(connection: Connection, options: WhatIfOptions = {}
     import("./predict.ts"),
     timedEvents(connection, report.epochMs),
     observationsOf(connection),
-    readsDevices ? fencingStatus(connection) : undefined,
+    readsDevices ? readFencingBoard(connection) : undefined,
   ]);
   return runInSlices(predict({ report, events, observations, board }, only));
 }
@@ -50,16 +50,6 @@ async function renewChecks(connection: Connection): Promise<void> {
   await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
     if (!hasCode(error, "node-too-old")) throw error;
   });
-}
-
-/** None from a node of an earlier release. */
-async function observationsOf(connection: Connection): Promise<readonly Observation[]> {
-  try {
-    return (await connection.call("observations", {}, { timeoutMs: QUERY_TIMEOUT_MS })).observations;
-  } catch (error) {
-    if (hasCode(error, "node-too-old")) return [];
-    throw error;
-  }
 }
 
 async function joinedReport(connection: Connection): Promise<JoinedReport> {

@@ -9,7 +9,7 @@ import { epochMs } from "../../os/clock.ts";
 import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
-import { NO_TIME, type PowerReading } from "../../protocol/peer/power-status.ts";
+import { type PowerReading, rateReading } from "../../protocol/peer/power-status.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import type { OwnEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
@@ -58,7 +58,7 @@ export class PowerMonitor {
     this.#scheduleCheck(FIRST_CHECK_MS);
   }
 
-  /** One sentence for each device and cause, covering all affected nodes. */
+  /** One sentence for each device and cause, covering all affected nodes. Whether they can still be fenced is for the assessment to say. */
   get problems(): readonly string[] {
     const { self } = this.#options;
     const groups = new Map<string, string[]>();
@@ -66,9 +66,7 @@ export class PowerMonitor {
       const key = `The fence device ${reading.device} does not work from ${self}: ${reason}`;
       groups.set(key, [...(groups.get(key) ?? []), reading.node]);
     }
-    return [...groups].map(
-      ([failure, nodes]) => `${failure.replace(/\.$/, "")}. If ${nodes.join(" or ")} fails now, it may stay UNCLEAN.`,
-    );
+    return [...groups].map(([failure, nodes]) => `${failure.replace(/\.$/, "")}. This concerns ${nodes.join(", ")}.`);
   }
 
   /** A monitor or a fence has called the device. After a success the warning may be stale, so check again early. */
@@ -128,15 +126,17 @@ export class PowerMonitor {
   }
 
   /** Undefined if the reading is fine, or was skipped for lack of time. */
-  #failureOf({ power, problem, node, device, machine }: PowerReading): string | undefined {
+  #failureOf(reading: PowerReading): string | undefined {
+    const { problem, node, device, machine } = reading;
     const { isOwn, isOn, self } = this.#options;
     // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
       return `it would power off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
-    if (power === "off" && isOn(node, device))
+
+    const rating = rateReading(reading, isOn(node, device));
+    if (rating === "wrongly-off")
       return "it reports a running node as off. If the node runs on another supply, power this one on. Otherwise check its pcmk_host_map.";
-    if (power === "on" || power === "off" || problem === NO_TIME) return undefined;
-    return problem ?? "it does not know the power state.";
+    return rating === "fails" ? (problem ?? "it does not know the power state.") : undefined;
   }
 
   #emit(code: EventCode, text: string, { device }: PowerReading, severity: OwnEvent["severity"]): void {

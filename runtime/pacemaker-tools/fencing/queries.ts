@@ -1,9 +1,10 @@
 // The commands of stonith_admin that read the fence history and the configured devices.
 
-import { fencingStatus } from "../../client/fencing.ts";
+import { readFencingBoard } from "../../client/fencing.ts";
 import { clockText, zonedText } from "../../compat/status/results.ts";
 import { escapeXml, formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { rateReading } from "../../protocol/peer/power-status.ts";
 import { readDevices, serves } from "../../services/fencer/devices.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -85,12 +86,12 @@ export async function printTargets(output: Output, id: string): Promise<void> {
 /** Succeeds if the device reads the power state of each of its nodes. */
 export async function checkDevice(context: ToolContext, id: string): Promise<void> {
   await findDevice(context, id);
-  const { nodes } = await fencingStatus(await context.process().session());
+  const { nodes } = await readFencingBoard(await context.process().session());
   const readings = nodes.flatMap(({ name, devices }) =>
     devices.flatMap((device) => (device.id === id ? device.readings.map((reading) => ({ name, ...reading })) : [])),
   );
   if (readings.length === 0) throw new ToolError("error", `No node could try ${id}. "systole fencing" shows why.`);
-  const failed = readings.find(({ power }) => power !== "on" && power !== "off");
+  const failed = readings.find((reading) => rateReading(reading, false) !== "works");
   if (failed !== undefined) {
     const text = `${id} cannot read the power state of ${failed.name} from ${failed.from}. "systole fencing" shows why.`;
     throw new ToolError("error", text);

@@ -39,3 +39,16 @@ export const knownMachinesSchema = Type.Array(
 );
 
 export type PowerReading = Immutable<Static<typeof powerReadingSchema> & { machine?: Static<typeof machineSchema> }>;
+
+/**
+ * What a reading says about its device. `mustBeOn`: the node is known to run, and the device to have no reason to say otherwise.
+ * Every command and the node's own monitor judge a reading here.
+ */
+export function rateReading(
+  { power, problem }: Pick<PowerReading, "power" | "problem">,
+  mustBeOn: boolean,
+): "works" | "skipped" | "wrongly-off" | "fails" {
+  if (problem === NO_TIME) return "skipped";
+  if (power === "off" && mustBeOn) return "wrongly-off";
+  return power === "on" || power === "off" ? "works" : "fails";
+}

@@ -1,8 +1,8 @@
 // The queries of the view "Nodes and fencing".
 
 import * as Type from "typebox";
-import { readinessOf } from "../../client/diagnostics/fencing-readiness.ts";
 import { readLinks } from "../../client/diagnostics/links.ts";
+import { rateFencing } from "../../client/fencing.ts";
 import { levelsOf } from "../../model/edits/fence-level.ts";
 import { defineQuery } from "./query.ts";
 
@@ -24,8 +24,7 @@ export const topology = defineQuery(none, async ({ connection }) => {
 });
 
 /** Has every node read real fence devices, so a view must not repeat it on each change. */
-export const fencingReadiness = defineQuery(none, async (cluster) => {
-  const board = await cluster.fencing.status();
-  const status = await cluster.status();
-  return { epochMs: status.epochMs, nodes: readinessOf(board, status), silent: board.silent };
+export const fencingReadiness = defineQuery(none, async ({ connection }) => {
+  const { epochMs, ratings, board } = await rateFencing(connection);
+  return { epochMs, nodes: ratings, silent: board.silent };
 });

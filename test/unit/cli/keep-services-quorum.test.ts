@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { editNodeState, withTransientAttribute } from "../../../runtime/compat/simulate/status-edit.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { twoNodesProblem } from "../../../runtime/model/two-nodes.ts";
+import { twoNodesProblems } from "../../../runtime/model/two-nodes.ts";
+import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
@@ -36,6 +37,21 @@ async function cluster(t: TestContext, count: number, online = count, incarnatio
       nodes: nodes.slice(0, count),
       standing: { ...standing, view, votes: online, expectedVotes: count },
     };
+  };
+  return node;
+}
+
+/** As a node of this release reports them. */
+function withRules(
+  node: FakeNode,
+  rules: Omit<NonNullable<StatusReport["quorum"]>, "neededVotes">,
+  expectedVotes = 2,
+): FakeNode {
+  const edit = node.editStatus;
+  node.editStatus = (original) => {
+    const { standing = assert.fail(), ...report } = edit(original);
+    const neededVotes = rules.twoNode ? 1 : expectedVotes / 2 + 1;
+    return { ...report, standing: { ...standing, expectedVotes }, quorum: { ...rules, neededVotes } };
   };
   return node;
 }
@@ -82,15 +98,28 @@ for (const [command, isWarned] of [
   });
 }
 
-for (const [settings, problems, code] of [
-  ["no settings", [twoNodesProblem({ autoTieBreaker: false })], "quorum-loss"],
-  ["the tie breaker on this node", [twoNodesProblem({ autoTieBreaker: true })], "quorum-loss"],
-  ["twoNode", [], undefined],
+for (const [settings, rules, code] of [
+  ["no settings", {}, "quorum-loss"],
+  ["the tie breaker on this node", { autoTieBreaker: true }, "quorum-loss"],
+  ["twoNode", { twoNode: true }, undefined],
 ] as const) {
-  test(`one of two nodes with ${settings} ${code === undefined ? "stops" : "is refused"}`, async (t) => {
+  const quorum = { twoNode: false, waitForAll: false, autoTieBreaker: false, ...rules };
+  const outcome = code === undefined ? "stops" : "is refused";
+
+  test(`one of two nodes with ${settings} ${outcome}`, async (t) => {
+    const node = withRules(await cluster(t, 2), quorum);
+    assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, code);
+  });
+
+  test(`one of two nodes of an earlier release with ${settings} ${outcome}`, async (t) => {
     const node = await cluster(t, 2);
-    node.quorumProblems = problems;
-    const { out } = await node.run(`${STOP} --json`);
-    assert.equal(JSON.parse(out).error?.code, code);
+    const nodes = [1, 2].map((id) => ({ id, votes: 1 }));
+    node.quorumProblems = twoNodesProblems({ quorum: { ...quorum, nodes, acceptLoss: false } });
+    assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, code);
   });
 }
+
+test("a tie that no rule decides is refused", async (t) => {
+  const node = withRules(await cluster(t, 3), { twoNode: false, waitForAll: false, autoTieBreaker: false }, 4);
+  assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, "quorum-loss");
+});

@@ -3,12 +3,16 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
 import { departureDangers } from "../../../runtime/client/nodes/departure.ts";
+import { planFence } from "../../../runtime/client/nodes/fence-plan.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { momentAt } from "../../../runtime/model/cib/moment.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
-import { NOT_ASSESSED } from "../../../runtime/model/status/readiness.ts";
+import { NOT_ASSESSED, readinessLines } from "../../../runtime/model/status/readiness.ts";
 import type { Readiness } from "../../../runtime/model/status/readiness-schema.ts";
+import { twoNodesProblems } from "../../../runtime/model/two-nodes.ts";
 import { snapshotOf as consoleSnapshot } from "../../../runtime/web/snapshot.ts";
 import {
   device,
@@ -20,6 +24,7 @@ import {
   settledCluster,
   snapshotOf,
 } from "../client/what-if/fixtures.ts";
+import { callTool } from "../pacemaker-tools/call-tool.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const WEB = { resources: service("web") };
@@ -50,9 +55,32 @@ test("all views agree, and only a fault changes an exit code", async () => {
   });
 });
 
+test("a good verdict states the age of its checks", () => {
+  const [line] = readinessLines({ ...NOT_ASSESSED, verdict: "survives", isCurrent: true, ageMs: 39_200 });
+  assert.match(line?.text ?? "", /\b40 s\b/);
+});
+
+test("two nodes are warned unless the vote count lets each go on alone", () => {
+  const isWarned = (votes: readonly number[], rules = {}) => {
+    const nodes = votes.map((count, at) => ({ id: at + 1, votes: count }));
+    const quorum = { nodes, twoNode: false, waitForAll: false, autoTieBreaker: false, acceptLoss: false, ...rules };
+    return twoNodesProblems({ quorum }).length > 0;
+  };
+  assert.deepEqual([isWarned([1, 1], { twoNode: true }), isWarned([1, 1, 1])], [false, false]);
+  assert.deepEqual(
+    [isWarned([1, 1]), isWarned([1, 1], { autoTieBreaker: true }), isWarned([2, 1])],
+    [true, true, true],
+  );
+  assert.equal(isWarned([1, 1], { twoNode: true, expectedVotes: 3 }), true);
+});
+
 test("a departure is a danger if it ends quorum, or takes away the only caller of a fence device", () => {
-  const dangers = (setup: Partial<Setup>, node: string) =>
-    departureDangers(snapshotOf(settledCluster({ ...WEB, ...setup })).report, node).join();
+  const dangers = (setup: Partial<Setup>, node: string) => {
+    const { report } = snapshotOf(settledCluster({ ...WEB, ...setup }));
+    return departureDangers({ report, moment: momentAt(report.epochMs) }, node)
+      .map(({ text }) => text)
+      .join();
+  };
   assert.equal(dangers({}, "n2"), "");
   assert.equal(dangers({ count: 2 }, "n2"), "");
   assert.equal(dangers({ count: 1 }, "n1"), "");
@@ -92,6 +120,32 @@ for (const [command, danger] of [
     assert.equal((await node.run("status")).code, 0, "the node still runs");
   });
 }
+
+for (const [line, command] of [
+  ["crm_attribute --name stonith-enabled --update false", "property set stonith-enabled false"],
+  ["crm_resource --resource power --meta --set-parameter target-role --parameter-value Stopped", "resource stop power"],
+  ["cibadmin --delete --xpath //primitive[@id='power'] --force", "resource stop power"],
+  ["stonith_admin --fence n2 --timeout 1", "fence n2 --yes"],
+] as const) {
+  const [tool = "", ...args] = line.split(" ");
+  test(`${tool} gives the warning of "systole ${command}", and goes on`, async (t) => {
+    const { err: expected } = await (await fakeNode(t)).run(command, { columns: 1_000 });
+    const warning = /^Warning: (.*)$/m.exec(expected)?.[1] ?? assert.fail(expected);
+
+    const node = await fakeNode(t);
+    const { out, err } = await callTool(tool, args, { env: { SYSTOLE_SOCKET: node.socket } });
+    assert.deepEqual([err.includes(warning), out.includes(warning), node.requests.length], [true, false, 1], err);
+  });
+}
+
+test("the console's plan of a fence has the same warning", async (t) => {
+  const node = await fakeNode(t);
+  const connection = await connectApi(node.socket);
+  t.after(() => connection.close());
+  const { risks } = await planFence(connection, "n2");
+  const warning = risks.find(({ code }) => code === "quorum-lost")?.text ?? assert.fail();
+  assert.ok((await node.run("fence n2 --yes")).err.includes(warning));
+});
 
 test("a setting without effect is a standing problem", () => {
   const problems = (setup: Partial<Setup>) =>

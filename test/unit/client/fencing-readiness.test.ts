@@ -1,52 +1,84 @@
+// The ratings of `systole fencing` and the console, beside the prediction that they share with what-if.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readinessOf } from "../../../runtime/client/diagnostics/fencing-readiness.ts";
 import type { DeviceStatus, FencingStatus } from "../../../runtime/client/fencing.ts";
-import { NO_QUORUM, nodes, QUORATE } from "../model/status/statuses.ts";
+import { device, lose, lossOf, type Setup, settledCluster, snapshotOf } from "./what-if/fixtures.ts";
 
 type Power = "on" | "off" | "unknown" | undefined;
 
-/** The readings of n2 and n3; `undefined` is a failure. */
-function device(...powers: Power[]): DeviceStatus {
+/** The readings of n1, which is the coordinator, and n2. `undefined` is a failure. */
+function read(id: string, ...powers: Power[]): DeviceStatus {
   const readings = powers.map((power, index) => ({
-    from: `n${index + 2}`,
+    from: `n${index + 1}`,
     tookMs: index + 1,
     ...(power === undefined ? { problem: "timed out" } : { power }),
   }));
-  return { id: "pdu", type: "systole:pdu", readings };
+  return { id, type: "systole:dummy", readings };
 }
 
-function rate(devices: DeviceStatus[], board: Partial<FencingStatus> = {}, unfenceable?: string) {
-  const all = { nodes: [{ name: "n1", devices }], readers: ["n1", "n2", "n3"], silent: [], ...board };
-  return readinessOf(all, {
-    nodes: nodes(unfenceable === undefined ? {} : { n1: { unfenceable } }),
-    quorum: QUORATE,
-  })[0];
+/** Rates n3. */
+function rater(setup: Partial<Setup> = {}) {
+  const snapshot = snapshotOf(settledCluster({ resources: "", ...setup }));
+  return (devices: DeviceStatus[], changes: Partial<FencingStatus> = {}) => {
+    const board = { nodes: [{ name: "n3", devices }], readers: ["n1", "n2", "n3"], silent: [], ...changes };
+    const rating = readinessOf(board, snapshot.report)[2] ?? assert.fail();
+    return { ...rating, prediction: () => lossOf({ ...snapshot, board }, "n3").fencing.code };
+  };
 }
 
-test("a node is ready only if every other member reads a plausible power state", () => {
-  assert.equal(rate([device("on", "on")])?.verdict, "ready");
-  assert.equal(rate([device("off", "off")], { readers: ["n2", "n3"] })?.verdict, "ready");
-  assert.equal(rate([device("on", undefined)])?.verdict, "at risk");
-  assert.equal(rate([device("unknown", undefined)])?.verdict, "not ready");
-  assert.equal(rate([device("off", "off")])?.verdict, "not ready", "it has just responded");
-  assert.equal(rate([{ ...device("on", "on"), machine: "other" }])?.verdict, "not ready");
-  assert.equal(rate([])?.verdict, "not ready");
+test("a node is not ready exactly if what-if predicts that its fence fails", () => {
+  const rate = rater();
+  for (const [devices, expected] of [
+    [read("power", "on", "on"), ["ready", true, "ready"]],
+    [read("power", "on", undefined), ["at risk", false, "ready"]],
+    [read("power", "on", "off"), ["at risk", false, "ready"]],
+    [read("power", "unknown", "on"), ["not ready", false, "device-failing"]],
+    [read("power", "off", "off"), ["not ready", false, "device-failing"]],
+    [{ ...read("power", "on", "on"), machine: "other" }, ["not ready", false, "device-failing"]],
+  ] as const) {
+    const { verdict, isUsable, prediction } = rate([devices]);
+    assert.deepEqual([verdict, isUsable, prediction()], expected);
+  }
 });
 
-test("a member that does not respond makes the verdict unknown", () => {
-  assert.equal(rate([device("on")], { readers: ["n1", "n2"], silent: ["n3"] })?.verdict, "unknown");
-  assert.equal(rate([], { readers: ["n1"], silent: ["n2", "n3"] })?.verdict, "unknown");
+test("a level needs all its devices, and a later level makes up for it", () => {
+  const level = (index: number, devices: string) =>
+    `<fencing-level id="level-${index}" target="n3" index="${index}" devices="${devices}"/>`;
+  const verdict = (levels: string) =>
+    rater({ devices: device("a") + device("b"), sections: `<fencing-topology>${levels}</fencing-topology>` })([
+      read("a", undefined, undefined),
+      read("b", "on", "on"),
+    ]).verdict;
+  assert.equal(verdict(level(1, "a,b")), "not ready");
+  assert.equal(verdict(level(1, "a") + level(2, "b")), "at risk");
+});
+
+test("a missing reading makes the verdict unknown", () => {
+  const rate = rater();
+  assert.equal(rate([read("power", "on")], { readers: ["n1", "n3"], silent: ["n2"] }).verdict, "unknown");
+  assert.equal(rate([]).verdict, "unknown");
 });
 
 test("equal readings are grouped, and a gap in the configuration is named", () => {
-  const group = { result: "on", isWrong: false, from: ["n2", "n3"], slowestMs: 2 };
-  assert.deepEqual(rate([device("on", "on")])?.devices[0]?.readings, [group]);
-  assert.deepEqual(rate([], {}, "Its device is stopped.")?.notes, ["Its device is stopped."]);
+  const group = { result: "on", isWrong: false, from: ["n1", "n2"], slowestMs: 2 };
+  assert.deepEqual(rater()([read("power", "on", "on")]).devices[0]?.readings, [group]);
+
+  const { verdict, notes } = rater({ devices: device("power", {}, { "target-role": "Stopped" }) })([]);
+  assert.equal(verdict, "not ready");
+  assert.match(notes.join(), /systole resource start power/);
 });
 
-test("without quorum no node is ready, although its device answers", () => {
-  const board = { nodes: [{ name: "n1", devices: [device("on")] }], readers: ["n2"], silent: [] };
-  const verdicts = [QUORATE, NO_QUORUM].map((quorum) => readinessOf(board, { nodes: nodes({}), quorum })[0]?.verdict);
-  assert.deepEqual(verdicts, ["ready", "not ready"]);
+test("an offline node may read off", () => {
+  const rate = rater({ after: (cluster) => lose(cluster, 3) });
+  assert.equal(rate([read("power", "off", "off")], { readers: ["n1", "n2"] }).verdict, "ready");
+});
+
+test("quorum and stonith-enabled are noted, but do not count against the devices", () => {
+  const alone = rater({ after: (cluster) => lose(cluster, 2) })([read("power", "on")], { readers: ["n1", "n3"] });
+  assert.deepEqual([alone.verdict, alone.isUsable, alone.prediction()], ["not ready", true, "no-quorum"]);
+
+  const disabled = rater({ properties: { "stonith-enabled": false } })([read("power", "on", "on")]);
+  assert.deepEqual([disabled.isUsable, disabled.notes.length], [true, 1]);
 });

@@ -5,7 +5,7 @@ import type { Setting } from "../../../client/cluster/settings.ts";
 import { initCluster, joinCluster, type MachineOptions } from "../../../client/cluster/setup.ts";
 import { invite } from "../../../client/members.ts";
 import { readText } from "../../../compat/text.ts";
-import { lacksFailover, TWO_NODE_REMEDY } from "../../../model/two-nodes.ts";
+import { TWO_NODE_REMEDY, twoNodesProblems } from "../../../model/two-nodes.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
@@ -88,7 +88,8 @@ function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
 }
 
 function twoNodeNotes(config: NodeConfig): string[] {
-  if (lacksFailover(config)) return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`];
+  if (twoNodesProblems(config).length > 0)
+    return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`];
   return config.quorum.twoNode ? ["Failover between two nodes needs a fence device: systole fence-device create"] : [];
 }
 

@@ -1,13 +1,12 @@
 // Prompts and output of `systole fence`, `fence confirm` and `fencing`.
 
-import { deviceNotes, NO_DEVICE, NO_READER, OTHER_MACHINE } from "../../../client/diagnostics/fencing-readiness.ts";
 import {
   confirmationWarning,
   confirmFenced,
   type DeviceStatus,
-  type FencingStatus,
   fence,
-  fencingStatus,
+  type RatedFencing,
+  rateFencing,
 } from "../../../client/fencing.ts";
 import { refused } from "../../../os/errors.ts";
 import { askForName } from "../../confirm.ts";
@@ -15,11 +14,6 @@ import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
 import { applyOptions, printDangers } from "../../run-change.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
-
-const MACHINES = {
-  same: "switches the right machine, as its UUID or host name shows",
-  other: OTHER_MACHINE,
-} as const;
 
 export interface FenceFlags extends SessionOptions {
   readonly action: "off" | "reboot" | "on";
@@ -54,20 +48,17 @@ export async function runConfirm(io: CliIo, options: FenceFlags, name: string): 
 }
 
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {
-  const { ready, ...status } = await withClient(io, options, fencingStatus);
-  io.out(`${options.json ? JSON.stringify(status) : statusLines(status).map(printable).join("\n")}\n`);
+  const rated = await withClient(io, options, rateFencing);
+  io.out(`${options.json ? JSON.stringify(rated.board) : statusLines(rated).map(printable).join("\n")}\n`);
   const text = "Not every node can be fenced from every other node. Correct what the list above names.";
-  if (!ready) throw refused("not-ready", options.json ? "" : text);
+  if (!rated.ready) throw refused("not-ready", options.json ? "" : text);
 }
 
-function statusLines({ nodes, readers, silent }: FencingStatus): string[] {
-  const lines = nodes.flatMap(({ name, devices }) => [
-    name,
-    ...nodeLines(devices, {
-      hasReader: readers.some((reader) => reader !== name),
-      isOnline: readers.includes(name),
-    }).map((line) => `  ${line}`),
-  ]);
+function statusLines({ board: { nodes, silent }, ratings }: RatedFencing): string[] {
+  const lines = nodes.flatMap(({ name, devices }) => {
+    const notes = ratings.find(({ node }) => node === name)?.notes ?? [];
+    return [name, ...[...devices.flatMap(deviceLines), ...notes].map((line) => `  ${line}`)];
+  });
   const missing =
     silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: it is unknown what they can fence.`];
   return [
@@ -80,19 +71,10 @@ function statusLines({ nodes, readers, silent }: FencingStatus): string[] {
   ];
 }
 
-function nodeLines(
-  devices: readonly DeviceStatus[],
-  { hasReader, isOnline }: { readonly hasReader: boolean; readonly isOnline: boolean },
-): string[] {
-  if (!hasReader) return [NO_READER];
-  if (devices.length === 0) return [NO_DEVICE];
-  return [...devices.flatMap(deviceLines), ...deviceNotes(devices, isOnline)];
-}
-
 /** Nodes with the same reading share a line; each failure has its own. */
 function deviceLines({ id, type, machine, readings }: DeviceStatus): string[] {
   const start = `${id} (${type})`;
-  const identity = machine === undefined ? [] : [`${start} ${MACHINES[machine]}`];
+  const identity = machine === "same" ? [`${start} switches the right machine, as its UUID or host name shows`] : [];
   const powers = [...new Set(readings.flatMap(({ power }) => power ?? []))];
   const read = powers.map((power) => {
     const same = readings.filter((reading) => reading.power === power);

@@ -1,6 +1,6 @@
 // `systole node CONFIG --check`: validates a node's configuration, key and plugins without starting it.
 
-import { lacksFailover, twoNodesProblem } from "../../../model/two-nodes.ts";
+import { twoNodesProblems } from "../../../model/two-nodes.ts";
 import { caseTwinError, loadConfig } from "../../../node/config/config.ts";
 import { keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { checkConfiguredPlugins } from "../../../node/config/plugin-check.ts";
@@ -20,8 +20,7 @@ export async function checkConfig(io: CliIo, options: { readonly json?: true }, 
   });
   const { cluster, self, nodes } = config;
   // Corosync has quorum settings of its own, which only a running node knows.
-  const warnings =
-    config.transport.name !== "corosync" && lacksFailover(config) ? [twoNodesProblem(config.quorum).text] : [];
+  const warnings = config.transport.name === "corosync" ? [] : twoNodesProblems(config).map(({ text }) => text);
   const names = nodes.map((node) => node.name).join(", ");
   const lines = [
     ...warnings.map((warning) => `warning: ${warning}`),

@@ -51,7 +51,7 @@ test("a failed reading is reported once, and so is the recovery; in between it i
   assert.deepEqual(await poll([reading("n2", { power: "unknown" }), ...lost.slice(1)]), []);
   assert.deepEqual(await poll(lost), []);
   assert.deepEqual(watch.problems, [
-    "The fence device power does not work from n1: It does not answer. If n2 or n3 fails now, it may stay UNCLEAN.",
+    "The fence device power does not work from n1: It does not answer. This concerns n2, n3.",
   ]);
   assert.deepEqual(await poll([reading("n2", { power: "on" }), ...lost.slice(1)]), [
     "info fence-device-works: power reads the power of n2 from n1 again.",
