@@ -191,6 +191,25 @@ test("a monitor that is cancelled for a slow fence does not count as maintenance
   }
 });
 
+test("a slow fence of a primary in maintenance is no lag; a link that was silent before is", async (t) => {
+  const pass = useClock(t);
+  for (const [silenceSeconds, isEligible] of [
+    [0, true],
+    [18, false],
+  ] as const) {
+    const { one, two, inMaintenance, lostAtMs, losePrimary } = await replicating();
+    inMaintenance.add(one.node);
+    two.redis.silenceSeconds = silenceSeconds;
+    await spec.monitor(two.context());
+
+    pass(5);
+    losePrimary();
+    lostAtMs.set(one.node, Date.now());
+    pass(60);
+    assert.equal(await two.isEligible(), isEligible);
+  }
+});
+
 test("the time without power does not count as maintenance", async (t) => {
   const pass = useClock(t);
   const { two, losePrimary } = await replicating();

@@ -63,12 +63,16 @@ class Reader {
   readonly #failures = new Map<string, GrowingIncident>();
   /** The resources that each incident has taken down. */
   readonly #affected = new Map<GrowingIncident, Set<string>>();
+  /** When each resource last began to serve, and the incident whose outage that ended. */
+  readonly #starts = new Map<string, { readonly epochMs: number; readonly incident: GrowingIncident | undefined }>();
+  /** The latest incident that blocked writes have opened. */
+  #blockage: GrowingIncident | undefined;
   #latest: GrowingIncident | undefined;
   /** Some node ran until then, and would have recorded a loss. */
   #watchedEpochMs = 0;
 
   read(mark: Mark): void {
-    if (mark.kind === "up") this.#touch(this.incidents.get(this.outages.up(mark)?.incident ?? ""), mark);
+    if (mark.kind === "up") this.#up(mark);
     else if (mark.kind === "down") this.#down(mark);
     else if (mark.kind === "disabled") this.outages.disable(mark);
     else if (mark.kind === "lost") this.#lost(mark);
@@ -128,6 +132,12 @@ class Reader {
 
   // --- resources ---
 
+  #up(mark: MarkOf<"up">): void {
+    const incident = this.incidents.get(this.outages.up(mark)?.incident ?? "");
+    this.#touch(incident, mark);
+    if (!mark.isFound) this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
+  }
+
   #down(mark: MarkOf<"down">): void {
     const { resource, node, cause, earliestEpochMs, epochMs } = mark;
     const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs };
@@ -171,11 +181,20 @@ class Reader {
     const replica = [this.#failures.get(resource), ...losses].find(
       (one) => one !== undefined && earliestEpochMs - (one.faults[0]?.epochMs ?? 0) < REACTION_MS && mark.isPromotable,
     );
-    const title = `${resource} did not serve on ${node}`;
-    const fault = { kind: "blocked", epochMs, earliestEpochMs, title, text, node, resource } as const;
-    const incident = this.#add(fault, this.#openIncident(resource) ?? replica);
-
     const lastGoodEpochMs = Math.min(earliestEpochMs, replica?.faults[0]?.earliestEpochMs ?? epochMs);
+
+    // A new primary that waits for its first replica has not served yet, so this has the cause of its start.
+    const start = this.#starts.get(resource);
+    const isFirstMonitor = start !== undefined && earliestEpochMs <= start.epochMs;
+    const known = this.#openIncident(resource) ?? replica ?? (isFirstMonitor ? start.incident : undefined);
+    if (known === undefined && (isFirstMonitor || !this.outages.serves(resource, node))) {
+      this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => undefined });
+      return;
+    }
+
+    const title = `${resource} did not serve on ${node}`;
+    const incident = this.#add({ kind: "blocked", epochMs, earliestEpochMs, title, text, node, resource }, known);
+    if (known === undefined && mark.isPromotable) this.#blockage = incident;
     this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => this.#blame(incident, resource) });
   }
 
@@ -219,7 +238,9 @@ class Reader {
       faults.some((one) => one.kind === "node-lost" && Math.abs(one.earliestEpochMs - earliestEpochMs) < SAME_FAULT_MS),
     );
     const fault = { kind: "node-lost", epochMs, earliestEpochMs, title: `${node} was lost`, text, node } as const;
-    const incident = this.#add(fault, (isKnown ? known : together)?.incident);
+    // A primary may miss its replica before the cluster misses that node.
+    const blockage = (this.#blockage?.faults[0]?.epochMs ?? 0) > earliestEpochMs ? this.#blockage : undefined;
+    const incident = this.#add(fault, (isKnown ? known : together)?.incident ?? blockage);
     if (!mark.isQuorate) this.#add(quorumFault(by, mark), incident);
     if (isKnown) return;
 

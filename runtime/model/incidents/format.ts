@@ -72,7 +72,9 @@ export function resourceOutcome({ outcome, role, toNode }: AffectedResource): St
   if (outcome === "recovered") return { text: `${role} on ${toNode}`, tone: "good" };
   if (outcome === "unknown")
     return { text: `no ${role === "promoted" ? "promotion" : "start"} on record`, tone: "dim" };
-  return outcome === "down" && role === "promoted" ? { text: "not promoted", tone: "bad" } : OUTCOME_LABELS[outcome];
+  return outcome === "down" && role === "promoted"
+    ? { text: "no primary serves", tone: "bad" }
+    : OUTCOME_LABELS[outcome];
 }
 
 /** For the nodes whose events are unavailable. */

@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../kernel/objects.ts";
 import { compareNames } from "../values/text.ts";
-import { coveredMs, without } from "./periods.ts";
+import { coveredMs, endOf, without } from "./periods.ts";
 import type { AffectedResource, Fault, Period, Phase, Step, StepKind } from "./types.ts";
 
 /** Shorter pauses between steps are planning and messages. */
@@ -43,18 +43,12 @@ export function withWaits(steps: readonly Step[], outages: readonly Period[], no
   return [...steps, ...waits].sort((a, b) => a.startEpochMs - b.startEpochMs);
 }
 
-function waitTitle(
-  steps: readonly Step[],
-  { startEpochMs, durationMs }: Period,
-  nowEpochMs: number | undefined,
-): string {
-  const fences = steps.filter((step) => step.kind === "fence" && step.startEpochMs <= startEpochMs);
+function waitTitle(steps: readonly Step[], gap: Period, nowEpochMs: number | undefined): string {
+  const fences = steps.filter((step) => step.kind === "fence" && step.startEpochMs <= gap.startEpochMs);
   const latest = new Map(fences.map(({ node, outcome }) => [node, outcome]));
   const [node] = [...latest].find(([, outcome]) => outcome === "failed") ?? [];
   if (node !== undefined) return `Wait after the failed fence of ${node}`;
-  return startEpochMs + durationMs === nowEpochMs
-    ? "Still down, with no step under way"
-    : "Wait, with no recorded step";
+  return endOf(gap) === nowEpochMs ? "Still down, with no step under way" : "Wait, with no recorded step";
 }
 
 export function phasesOf(steps: readonly Step[]): Phase[] {

@@ -28,13 +28,17 @@ async function readContact({ state }: Instance): Promise<Contact | undefined> {
 
 async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
   const nowMs = Date.now();
-  if (Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
+  const isRecentAt = (atMs: number): boolean => Math.abs(atMs - heardMs) <= ctx.params.maxLag;
+  if (isRecentAt(nowMs)) return;
+
   // The plan for a failover cancels the successor's monitor before the fence, however long that takes.
   const primary = (await readRecord(ctx.record))?.primary;
   const node = (await ctx.cluster.nodes()).find(({ name }) => name === primary);
   const lostAtMs = node?.lostAtMs ?? (node?.online === false ? nowMs - FENCE_ALLOWANCE_MS : nowMs);
   const isUnmonitored = isInMaintenance || lostAtMs > (dueMs ?? Number.POSITIVE_INFINITY);
-  if (!isUnmonitored) return;
+  // The time that the fence of a lost primary takes is no lag.
+  if (!isUnmonitored || isRecentAt(node?.lostAtMs ?? nowMs)) return;
+
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== term || record.acks > 0 || !record.inSync.includes(ctx.node)) return undefined;
     const outOfSync = [...(record.outOfSync ?? []), { node: ctx.node, sinceMs: heardMs, offset: record.floor }];

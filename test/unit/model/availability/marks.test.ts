@@ -69,6 +69,20 @@ test("commits that hang for a lost replica count from its loss", () => {
   assert.equal(record.services[0]?.outages[0]?.lastGoodEpochMs, 99_000);
 });
 
+test("a primary that misses its replica before the cluster does makes no second incident", () => {
+  const causes = (seconds: number) => causesOf(recordOf(up(0), down("blocked", seconds, 90), lost("n2", "n1", 100)));
+  assert.deepEqual(causes(99.5), ["blocked+node-lost"]);
+  assert.deepEqual(causes(95), ["blocked", "node-lost"]);
+});
+
+test("a new primary that waits for its first replica has the cause of its start", () => {
+  const waiting = [up(110), down("blocked", 113, 110), up(120)];
+  assert.deepEqual(causesOf(recordOf(...waiting)), []);
+  assert.deepEqual(causesOf(recordOf(up(0), down("requested", 101, 100), ...waiting)), []);
+  assert.deepEqual(causesOf(recordOf(up(0), down("failed", 10, 9), ...waiting)), ["operation-failed+blocked"]);
+  assert.deepEqual(causesOf(recordOf(up(110), down("blocked", 130, 120))), ["blocked"]);
+});
+
 test("a node that returns unfenced leaves a possible outage, and does not absorb a later fault", () => {
   const failed: Mark = { kind: "fence", node: "n1", cause: "lost", isFailed: true, text: "", ...at(101, 100) };
   const joined: Mark = { kind: "joined", node: "n1", by: "n2", ...at(130) };
