@@ -1,7 +1,7 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
 
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { WATCHDOG } from "../../model/watchdog.ts";
+import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
 import { usableLevels } from "../../services/fence-coverage.ts";
@@ -103,6 +103,15 @@ function callersInOrder({ nodes, standing }: Survivors): string[] {
   return nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
 }
 
+/** Whether a storage device reads "off" for a member that was unfenced. */
+function isCutOff({ report, board }: FenceInput, device: string, node: string | undefined): boolean {
+  const member = membersOf(report).find(({ name }) => name === node);
+  if (member === undefined || !mustReadOn(report.cib, device, member.id)) return false;
+
+  const status = board?.nodes.find(({ name }) => name === node)?.devices.find(({ id }) => id === device);
+  return status?.readings.some(({ power }) => power === "off") === true;
+}
+
 function checkDevice(
   input: FenceInput,
   device: FenceDevice,
@@ -115,7 +124,7 @@ function checkDevice(
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
   const distrust = falseOffs.find((text) => problems.includes(text));
   if (distrust !== undefined) return { failure: distrust };
-  if (device.type === WATCHDOG) return {};
+  if (device.type === WATCHDOG && promiseByName(report.cib, target.name)?.disk === undefined) return {};
   if (board === undefined) return { doubt: { code: "device-unread", text: `${id} was not read.` } };
   const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
   if (status?.machine === "other")
@@ -128,6 +137,8 @@ function checkDevice(
   const own = readings.find(({ from }) => from === caller);
   if (own?.rating === "wrongly-off")
     return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
+  if (device.cutsOff && isCutOff(input, id, caller))
+    return { failure: `${caller} has lost its own registration with ${id}, so it cannot cut off another node.` };
   if (own?.rating === "fails") {
     const problem = (own.problem ?? "it does not know the power state").replace(/\.$/, "");
     return { failure: `${id} fails from ${caller}: ${problem}.` };

@@ -7,6 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
@@ -14,6 +15,7 @@ import { NO_TIME, POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protoc
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { levelsFor } from "../../services/fencer/fence.ts";
+import { checkSlot } from "./sbd-disk.ts";
 
 /** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
@@ -55,6 +57,8 @@ export class PowerCheck {
   #lastCall = 0;
   /** By the key of the target. */
   #latest = new Map<string, TimedReading>();
+  /** A read of a disk that hangs keeps a thread of the pool, so there is only one at a time. */
+  #isReadingDisk = false;
 
   constructor(options: PowerCheckDeps) {
     this.#options = options;
@@ -108,7 +112,8 @@ export class PowerCheck {
       );
       return [...new Set(devices)].map((configured) => {
         const device = deviceOn(configured, self);
-        const setup = [device.id, device.type, device.parameters, targetName(device, node)];
+        const promise = device.type === WATCHDOG ? promiseByName(cib(), node) : undefined;
+        const setup = [device.id, device.type, device.parameters, targetName(device, node), promise];
         return { node, device, key: JSON.stringify([node, incarnationOf?.(node), setup]) };
       });
     });
@@ -118,13 +123,11 @@ export class PowerCheck {
     const { id, type } = device;
     const about = { node, device: id, type };
     if (leftMs <= 0) return { ...about, problem: NO_TIME, tookMs: 0 };
-    // A watchdog cannot be tested from outside; the node's promise is in the CIB.
-    if (type === WATCHDOG)
-      return promiseByName(this.#options.cib(), node) === undefined
-        ? { ...about, problem: formatUnarmed(node), tookMs: 0 }
-        : { ...about, power: "on", tookMs: 0 };
     const startedMs = runClock.nowMs();
-    const outcome = await this.#callDevice(device, node, "power", Math.min(leftMs, READING_TIMEOUT_MS));
+    const timeoutMs = Math.min(leftMs, READING_TIMEOUT_MS);
+    const outcome = await (type === WATCHDOG
+      ? this.#readWatchdog(node, timeoutMs)
+      : this.#callDevice(device, node, "power", timeoutMs));
     const tookMs = Math.round(runClock.nowMs() - startedMs);
     if (outcome.outcome === "power") {
       const machine = await this.#identify(device, node, leftMs - tookMs);
@@ -136,9 +139,29 @@ export class PowerCheck {
     return { ...about, problem, tookMs };
   }
 
+  /** A watchdog cannot be tested from outside; the node's promise is in the CIB. The way to its slot on a shared disk can. */
+  async #readWatchdog(node: string, timeoutMs: number): Promise<DeviceOutcome> {
+    const promise = promiseByName(this.#options.cib(), node);
+    if (promise === undefined) return { outcome: "error", reason: formatUnarmed(node) };
+
+    const reason = promise.disk === undefined ? undefined : await this.#slotProblem(promise.disk, node, timeoutMs);
+    return reason === undefined ? { outcome: "power", power: "on" } : { outcome: "error", reason };
+  }
+
+  async #slotProblem(disk: string, node: string, timeoutMs: number): Promise<string | undefined> {
+    const hangs = `The shared disk ${disk} does not respond.`;
+    if (this.#isReadingDisk) return hangs;
+
+    this.#isReadingDisk = true;
+    const check = checkSlot(disk, node).finally(() => {
+      this.#isReadingDisk = false;
+    });
+    return withDeadline(timeoutMs, (signal) => unlessAborted(check, signal)).catch(() => hangs);
+  }
+
   /** Undefined if the device cannot identify the machine now. */
   async #identify(device: FenceDevice, node: string, leftMs: number): Promise<MachineIdentity | undefined> {
-    if (leftMs <= 0) return undefined;
+    if (leftMs <= 0 || device.type === WATCHDOG) return undefined;
     const response = await this.#callDevice(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
     if (response.outcome !== "identity") return undefined;
     const { outcome: _outcome, ...machine } = response;

@@ -160,23 +160,40 @@ async function alignedSector(file: FileHandle): Promise<Buffer> {
   throw new Error("The shared disk has sectors of more than 4096 bytes.");
 }
 
-/** Writes a reset request into a node's slot. Resolves with the reason if that failed. */
-export async function sendReset(
-  { disk: path, node, incarnation }: Omit<SbdSlotOrder, "type" | "callId">,
-  from: string,
+/** Resolves with the reason if the disk or the slot is not there, or with that of `use`. */
+async function withSlot(
+  path: string,
+  node: string,
+  use: (disk: SbdDisk, slot: number) => Promise<string | undefined>,
 ): Promise<string | undefined> {
   let disk: SbdDisk | undefined;
   try {
     disk = await SbdDisk.open(path);
     const slot = await disk.find(node);
-    if (slot === undefined) return `${node} has no slot on the shared disk ${path}.`;
-    await disk.send(slot, SBD_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
-    return (await disk.resetRequest(slot)) !== undefined
-      ? undefined
-      : `The shared disk ${path} has not kept the message to ${node}.`;
+    return slot === undefined ? `${node} has no slot on the shared disk ${path}.` : await use(disk, slot);
   } catch (error) {
     return errorText(error);
   } finally {
     await disk?.close().catch(() => {});
   }
+}
+
+/** Writes a reset request into a node's slot. Resolves with the reason if that failed. */
+export function sendReset(
+  { disk: path, node, incarnation }: Omit<SbdSlotOrder, "type" | "callId">,
+  from: string,
+): Promise<string | undefined> {
+  return withSlot(path, node, async (disk, slot) => {
+    await disk.send(slot, SBD_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
+    const isKept = (await disk.resetRequest(slot)) !== undefined;
+    return isKept ? undefined : `The shared disk ${path} has not kept the message to ${node}.`;
+  });
+}
+
+/** Does all that `sendReset` does, except to write. Resolves with the reason if that failed. */
+export function checkSlot(path: string, node: string): Promise<string | undefined> {
+  return withSlot(path, node, async (disk, slot) => {
+    await disk.resetRequest(slot);
+    return undefined;
+  });
 }

@@ -1,6 +1,9 @@
 // Power checks of the other nodes: through every eligible device, in sequence, without switching anything.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
@@ -8,6 +11,7 @@ import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-s
 import { NO_TIME, type PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 import { rpcNetwork } from "../rpc/network.ts";
+import { image } from "./sbd-image.ts";
 
 const device = (id: string, map: string): string =>
   `<primitive id="${id}" class="stonith" type="systole:dummy"><instance_attributes id="${id}-i"><nvpair id="${id}-m" name="pcmk_host_map" value="${map}"/></instance_attributes></primitive>`;
@@ -134,4 +138,29 @@ test("a reading that a busy BMC has skipped is no failure of the device, whateve
     readings.map(({ problem }) => problem),
     [NO_TIME],
   );
+});
+
+test("a watchdog with a shared disk works only while the node's slot can be read", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const disk = join(directory, "disk");
+  const cibWith = (promise: string) =>
+    parseXml(`<cib><configuration><nodes><node id="1" uname="n1"><instance_attributes id="systole-watchdog-1">
+<nvpair id="promise" name="systole-watchdog" value="${promise}"/></instance_attributes></node></nodes>
+<resources><primitive id="dog" class="stonith" type="systole:watchdog"/></resources></configuration></cib>`);
+
+  let cib = cibWith("15000");
+  const check = new PowerCheck({ self: "n2", nodes: () => ["n1", "n2"], cib: () => cib, call: () => assert.fail() });
+  const read = async () => (await check.read()).map(({ power }) => power ?? "fails").join();
+  assert.equal(await read(), "on", "without a disk");
+
+  cib = cibWith(`15000 ${disk}`);
+  assert.equal(check.latest.isComplete, false, "the reading was about another promise");
+  assert.equal(await read(), "fails", "the disk is missing");
+
+  writeFileSync(disk, image(["n2"]));
+  assert.equal(await read(), "fails", "the node has no slot");
+
+  writeFileSync(disk, image(["n2", "n1"]));
+  assert.equal(await read(), "on");
 });

@@ -6,20 +6,7 @@ import { type TestContext, test } from "node:test";
 import { sendReset } from "../../../../runtime/node/fencing/sbd-disk.ts";
 import { SbdMonitor } from "../../../../runtime/node/fencing/sbd-monitor.ts";
 import { eventually } from "../../../eventually.ts";
-
-const SECTOR = 512;
-
-/** A disk in the format of sbd. `reset`: the node whose slot has a reset that names no incarnation, as `sbd message` writes it. */
-function image(nodes: readonly string[], reset?: string): Buffer {
-  const disk = Buffer.alloc(SECTOR * 32);
-  disk.write("SBD_SBD_\x02\x08", "latin1");
-  disk.writeUInt32BE(SECTOR, 12);
-  for (const [slot, node] of nodes.entries()) {
-    disk.write(`\x01${node}`, SECTOR * (1 + 2 * slot));
-    if (node === reset) disk.write("\x02admin", SECTOR * (2 + 2 * slot));
-  }
-  return disk;
-}
+import { image, SECTOR } from "./sbd-image.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 /** The header can be read, the slot of n5 cannot. */
