@@ -137,6 +137,10 @@ test("the age is that of the oldest check, and a round renews it", async () => {
   assert.equal(seconds(), 40);
   await node.pass(ROUND_MS - 35_000);
   assert.equal(seconds(), 5);
+
+  node.change({ running: ["app", "active"] });
+  await node.pass(20_000);
+  assert.equal(seconds(), 0, "what runs here is ready now");
 });
 
 test("only a plugin that lacks something on this node is known to fail without further harm", async () => {
