@@ -103,6 +103,8 @@ function nearest(start: string, relations: readonly Relation[], outermost: (id: 
 interface Index {
   /** By the id of a resource: the lists of those that it is ordered after or colocated with. */
   readonly primaries: ReadonlyMap<string, readonly (readonly string[])[]>;
+  /** By the id of a resource: the lists of those that must run on its node. */
+  readonly followers: ReadonlyMap<string, readonly (readonly string[])[]>;
   readonly parents: ReadonlyMap<string, string>;
   readonly elements: ReadonlyMap<string, Element>;
   readonly located: readonly LocatedResources[];
@@ -133,12 +135,16 @@ function readIndex(cib: Element): Index {
   configSection(cib, "resources")?.children.filter(isResource).forEach(visit);
 
   const names = new Names(cib, outermostIds(cib));
-  for (const { kind, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names)))
+  const followers = new Map<string, (readonly string[])[]>();
+  for (const { kind, mandatory, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names))) {
     if (kind !== "anti-colocation") for (const id of dependent.ids) relate(id, primary.ids);
+    for (const id of kind === "colocation" && mandatory ? primary.ids : [])
+      if (followers.get(id)?.push(dependent.ids) === undefined) followers.set(id, [dependent.ids]);
+  }
 
   const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
   const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names, elements) }));
-  return { primaries, parents, elements, located };
+  return { primaries, followers, parents, elements, located };
 }
 
 /** The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first. */
@@ -158,6 +164,17 @@ export function* prerequisitesOf(cib: Element, primitive: string): Generator<str
       for (const other of primaries.get(own)?.flat() ?? []) reached.add(other);
     }
   }
+}
+
+/** The primitives that a mandatory colocation ties to an instance of this cloned primitive. None if it is not cloned. */
+export function followersOfClone(cib: Element, primitive: string): string[] {
+  const { followers, parents, elements } = indexOf(cib);
+  const lineage: string[] = [];
+  for (let id: string | undefined = primitive; id !== undefined; id = parents.get(id)) lineage.push(id);
+  if (elements.get(lineage.at(-1) ?? "")?.name !== "clone") return [];
+
+  const resources = lineage.flatMap((id) => followers.get(id)?.flat() ?? []).flatMap((id) => elements.get(id) ?? []);
+  return [...new Set(resources.flatMap((resource) => primitivesIn(resource).map(idOf)))];
 }
 
 export interface LocatedResources {

@@ -392,6 +392,19 @@ test("the primary's forecast is the same under load, and agrees with the electio
   }
 });
 
+test("the forecast has the replicas that min-replicas-to-write needs", async () => {
+  const { one, two } = await replicating();
+  for (const [maxLag, writeQuorum] of [
+    ["10", { count: 1, nodes: [two.node] }],
+    ["0", undefined],
+  ] as const) {
+    Object.assign(one.redis.settings, { "min-replicas-to-write": "1", "min-replicas-max-lag": maxLag });
+    const report = await spec.monitor(one.context());
+    assert.ok(typeof report === "object" && "state" in report);
+    assert.deepEqual(report.failover?.writeQuorum, writeQuorum);
+  }
+});
+
 test("a replica that hears nothing from the primary is not shown as catching up", async (t) => {
   const pass = useClock(t);
   const { one, two } = await replicating();

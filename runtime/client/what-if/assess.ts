@@ -46,10 +46,12 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
     ),
   ];
+  const down = isBusy ? [] : predicted.alreadyDown;
+  const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {
     verdict: overallVerdict(losses),
-    text: reportSummary(losses),
+    text: [reportSummary(losses), ...alreadyDown].join(" "),
     isCurrent: true,
     losses,
     faults: distinct.slice(0, MAX_FAULTS),
@@ -88,7 +90,7 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
       return result.state === "not-ready" ? [{ id, reason: result.reason }] : [];
     });
     for (const [reason, group] of groupBy(unready, (one) => one.reason)) {
-      const text = `${someNames(group.map(({ id }) => id))} could not start on ${node}: ${reason}`;
+      const text = `${someNames(group.map(({ id }) => id))} would fail to start on ${node}: ${reason}`;
       faults.push({ code: "preflight", node, text, command: commandLine("what-if") });
     }
     yield;

@@ -5,6 +5,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 
 export const MAX_MARK_TEXT = 1_000;
+export const MAX_ADDRESSES = 64;
 
 const time = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const name = Type.String({ maxLength: 1_024 });
@@ -35,6 +36,8 @@ export const markSchema = Type.Union([
     triggerEpochMs: Type.Optional(time),
     /** A fence device fails like a resource, but is no service. */
     isDevice: flag,
+    /** The virtual IPs on that node through which clients reached this instance of a clone. They serve nobody without it. */
+    addresses: Type.Optional(Type.Array(name, { maxItems: MAX_ADDRESSES })),
   }),
   /** A service that was down is no longer wanted. */
   Type.Object({ kind: Type.Literal("disabled"), ...moment, resource: name }),

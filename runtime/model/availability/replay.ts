@@ -144,6 +144,10 @@ class Reader {
     if (cause === "failed") {
       const incident = this.#failed(mark);
       if (!mark.isDevice) this.outages.down(mark, { ...ending, incident: () => this.#blame(incident, resource) });
+      for (const address of mark.addresses ?? []) {
+        const blame = () => this.#blame(incident, address);
+        this.outages.down({ resource: address, node, epochMs }, { ...ending, incident: blame });
+      }
     } else if (cause === "blocked") {
       this.#blocked(mark);
     } else if (this.outages.serves(resource, node)) {

@@ -23,6 +23,10 @@ const SUPPLIES: ReadonlyMap<string, Supply> = new Map([
   ...rows("service", "pacemaker", "Dummy Stateful ping"),
 ]);
 
+export function isAddressAgent(agent: string): boolean {
+  return SUPPLIES.get(agent) === "address";
+}
+
 const SOFTWARE_DIRECTORIES = ["/bin", "/sbin", "/lib", "/usr/bin", "/usr/sbin", "/usr/lib"];
 const RUNTIME_DIRECTORIES = ["/run", "/var/run", "/tmp"];
 

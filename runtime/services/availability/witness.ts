@@ -7,13 +7,15 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { instanceKey, type Mark, type MarkOf } from "../../model/availability/marks.ts";
+import { instanceKey, MAX_ADDRESSES, type Mark, type MarkOf } from "../../model/availability/marks.ts";
 import type { Replayed } from "../../model/availability/replay.ts";
 import { isWanted } from "../../model/availability/wanted.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { followersOfClone } from "../../model/dependencies.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { isAddressAgent } from "../../model/preflight/suppliers.ts";
 import { REPORT_PREFIX, unavailableReason } from "../../model/records/resource-report.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
@@ -63,6 +65,8 @@ export class Witness {
   readonly #instances = new Map<string, Instance>();
   /** Why resources on this node do not serve, by their base id. */
   readonly #blocked = new Map<string, string>();
+  /** The virtual IPs that serve nobody, with the failed instance of a clone behind each. */
+  readonly #failedBackends = new Map<Instance, string>();
   /** The histories of older members that have been read. */
   readonly #read = new WeakSet<Element>();
   /** The record at the start. Reading it for each first result would delay the start of many resources. */
@@ -101,17 +105,21 @@ export class Witness {
     if (result.callId <= this.#lastCallId) return [];
     this.#lastCallId = result.callId;
     const sighting = sightingOf(result, this.#config.name);
-    return sighting === undefined ? [] : this.#see(sighting, this.#instance(sighting, this.#initial));
+    if (sighting === undefined) return [];
+    return this.#see(sighting, this.#instance(sighting, this.#initial)).flatMap((mark) => this.#withAddresses(mark));
   }
 
   /** A recurring monitor that began at this time has found the resource in this role. */
   monitored(resource: string, role: Sighting["role"], startEpochMs: number, epochMs: number): Mark[] {
     const instance = this.#instances.get(instanceKey(resource, this.#config.name));
-    if (!instance?.hasRole || !this.#suffices(resource, role)) return [];
+    if (!instance?.hasRole || !this.#suffices(resource, role) || this.#lacksBackend(instance)) return [];
 
     if (instance.serves) instance.goodEpochMs = startEpochMs;
     else if (this.#blocked.has(baseId(resource))) instance.blockedEpochMs = startEpochMs;
-    else return [this.#up(instance, epochMs, { earliestEpochMs: instance.blockedEpochMs ?? startEpochMs })];
+    else {
+      const earliestEpochMs = instance.blockedEpochMs ?? startEpochMs;
+      return this.#withAddresses(this.#up(instance, epochMs, { earliestEpochMs }));
+    }
     return [];
   }
 
@@ -204,6 +212,8 @@ export class Witness {
     const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
     const [hadRole, lastGoodEpochMs] = [instance.hasRole, instance.goodEpochMs];
     instance.hasRole = !isDevice && this.#suffices(resource, role);
+    if (!instance.hasRole) this.#failedBackends.delete(instance);
+    if (this.#lacksBackend(instance)) return [];
 
     if (failure !== undefined) {
       const earliestEpochMs =
@@ -222,6 +232,37 @@ export class Witness {
     if (!instance.serves) return [this.#up(instance, epochMs, operation === "monitor" ? { isFound: true } : {})];
     instance.goodEpochMs = startEpochMs;
     return [];
+  }
+
+  /** A clone serves while any instance does, but its clients need the one that has their virtual IP. So that address goes down and up with it. */
+  #withAddresses(mark: Mark): Mark[] {
+    if (mark.kind === "up") {
+      const restored = [...this.#failedBackends].filter(([, backend]) => backend === mark.resource);
+      return [mark, ...restored.map(([address]) => this.#up(address, mark.epochMs, {}))];
+    }
+    if (mark.kind !== "down" || mark.cause !== "failed") return [mark];
+
+    const addresses = this.#addressesOf(mark).filter(({ serves }) => serves);
+    for (const address of addresses) {
+      address.serves = false;
+      this.#failedBackends.set(address, mark.resource);
+    }
+    return [addresses.length === 0 ? mark : { ...mark, addresses: addresses.map(({ resource }) => resource) }];
+  }
+
+  /** Not of a promotable clone, which is itself down without its primary. */
+  #addressesOf({ resource, node }: Pick<Instance, "resource" | "node">): Instance[] {
+    if (this.#isPromotable(resource)) return [];
+    return followersOfClone(this.#state.cib, baseId(resource))
+      .filter((id) => isAddressAgent(this.#configured.primitives.get(id)?.agent ?? ""))
+      .flatMap((id) => this.#instances.get(instanceKey(id, node)) ?? [])
+      .slice(0, MAX_ADDRESSES);
+  }
+
+  /** The colocation may have been deleted since the failure. */
+  #lacksBackend(address: Instance): boolean {
+    const resource = this.#failedBackends.get(address);
+    return resource !== undefined && this.#addressesOf({ resource, node: address.node }).includes(address);
   }
 
   /** Why an instance that served has lost its role without a failed operation. */
@@ -262,6 +303,7 @@ export class Witness {
     instance.serves = true;
     instance.goodEpochMs = epochMs;
     instance.blockedEpochMs = undefined;
+    this.#failedBackends.delete(instance);
     return { kind: "up", ...this.#about(instance), epochMs, earliestEpochMs: epochMs, ...details };
   }
 

@@ -17,6 +17,7 @@ import {
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
 import { recordFileSize } from "./append-only.ts";
 import { type Command, type Connection, errorCode } from "./client.ts";
+import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
@@ -109,9 +110,26 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   return limits.length === 0 ? undefined : `Redis refuses writes, because of its setting ${limits[0]}.`;
 }
 
+/** With fewer replicas, the server refuses writes. Either setting turns that limit off with 0. */
+export async function neededReplicas(redis: Connection): Promise<number> {
+  const needed = Number(await liveSetting(redis, "min-replicas-to-write"));
+  return needed > 0 && Number(await liveSetting(redis, "min-replicas-max-lag")) > 0 ? needed : 0;
+}
+
+async function withWriteQuorum(
+  redis: Connection,
+  report: ResourceReport,
+  { caughtUp }: Measurement,
+): Promise<ResourceReport> {
+  const count = await neededReplicas(redis);
+  if (report.failover === undefined || count === 0) return report;
+  return { ...report, failover: { ...report.failover, writeQuorum: { count, nodes: caughtUp } } };
+}
+
 export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
   const measurement = await measurePrimary(ctx, redis, reading);
-  const { report: supervised, record } = await supervise(ctx, measurement, () => false);
+  const { report: measured, record } = await supervise(ctx, measurement, () => false);
+  const supervised = await withWriteQuorum(redis, measured, measurement);
   const isPrimary = record?.primary === ctx.node;
   const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
   const report = unavailable === undefined ? supervised : { ...supervised, unavailable };
