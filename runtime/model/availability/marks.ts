@@ -37,7 +37,7 @@ export const markSchema = Type.Union([
     /** A fence device fails like a resource, but is no service. */
     isDevice: flag,
     /** The virtual IPs on that node through which clients reached this instance of a clone. They serve nobody without it. */
-    addresses: Type.Optional(Type.Array(name, { maxItems: MAX_ADDRESSES })),
+    addresses: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_ADDRESSES }))),
   }),
   /** A service that was down is no longer wanted. */
   Type.Object({ kind: Type.Literal("disabled"), ...moment, resource: name }),
