@@ -12,8 +12,10 @@ import { longestDetectionMs } from "./quorum.ts";
 import { type ClientOutage, recordProblems } from "./record.ts";
 import { Site } from "./site.ts";
 
-/** Above the default `stonith-watchdog-timeout`, with the detection before it and the retries of a failed start after it. */
-const RECOVERY_LIMIT_MS = 30_000;
+/** Above the default `stonith-watchdog-timeout`, with the fence delay of two nodes before it and the retries of a failed start after it. */
+const RECOVERY_LIMIT_MS = 27_000;
+/** Added to that limit: the detection itself, and two more in the fence delay. */
+const DETECTIONS_IN_RECOVERY = 3;
 /** An answer may be on its way at the fault. */
 const IN_FLIGHT_MS = 100;
 /** The client is served for this long before each fault. */
@@ -38,7 +40,12 @@ async function query<Answer>({ cluster, witness }: Site, command: string): Promi
 }
 
 /** `sinceEpochMs`: the end of the last outage. */
-async function observe(site: Site, sinceEpochMs: number, fault: () => Promise<unknown>): Promise<ClientOutage> {
+async function observe(
+  site: Site,
+  sinceEpochMs: number,
+  limitMs: number,
+  fault: () => Promise<unknown>,
+): Promise<ClientOutage> {
   const { answersEpochMs } = site;
   const readyEpochMs = Math.max(sinceEpochMs + QUIET_MS, Date.now());
   await eventually(() => (answersEpochMs.at(-1) ?? 0) > readyEpochMs, "the client is served");
@@ -47,7 +54,7 @@ async function observe(site: Site, sinceEpochMs: number, fault: () => Promise<un
   await fault();
   const injectedEpochMs = Date.now() + IN_FLIGHT_MS;
   const firstAfter = () => answersEpochMs.find((epochMs) => epochMs > injectedEpochMs);
-  while (firstAfter() === undefined && Date.now() - injectedEpochMs < RECOVERY_LIMIT_MS) await sleep(100);
+  while (firstAfter() === undefined && Date.now() - injectedEpochMs < limitMs) await sleep(100);
 
   const fromEpochMs = answersEpochMs.findLast((epochMs) => epochMs <= injectedEpochMs) ?? beganEpochMs;
   return { fromEpochMs, toEpochMs: firstAfter() };
@@ -70,16 +77,18 @@ async function recordedOutages(site: Site, loss: ClientOutage): Promise<Outage[]
 export async function runPlan(scope: Scope, plan: Plan, detectionMs: number): Promise<Result> {
   const site = await Site.build(scope, plan, detectionMs);
   const builtEpochMs = Date.now();
+  const limitMs = RECOVERY_LIMIT_MS + DETECTIONS_IN_RECOVERY * detectionMs;
   const outages: ClientOutage[] = [];
 
   if (plan.isSequence) {
-    outages.push(await observe(site, builtEpochMs, () => site.crashServer()));
+    outages.push(await observe(site, builtEpochMs, limitMs, () => site.crashServer()));
     await site.settle();
   }
   await plan.defect?.inject(site);
 
-  const { verdict, summary } = await query<WhatIfReport>(site, `what-if ${site.victim.name}`);
-  const loss = await observe(site, outages[0]?.toEpochMs ?? builtEpochMs, () => site.cutPower(site.victim));
+  const { verdict, losses } = await query<WhatIfReport>(site, `what-if ${site.victim.name}`);
+  const summary = losses.flatMap((one) => [one.summary, ...one.doubts.map(({ text }) => text)]).join(" ");
+  const loss = await observe(site, outages[0]?.toEpochMs ?? builtEpochMs, limitMs, () => site.cutPower(site.victim));
   outages.push(loss);
 
   const maxWidthMs = site.service.monitorIntervalMs + longestDetectionMs(plan.quorum, detectionMs);

@@ -47,7 +47,8 @@ function webServer(agent: Agent, parameters: Readonly<Record<string, string>>): 
   return {
     protocol: "http",
     monitorIntervalMs: MONITOR_INTERVAL_MS,
-    installation: installation("nginx", "root", configuration),
+    // The machines share one process table, so a standby's preflight sees another nginx, and may not set up the temporary directories itself.
+    installation: `${installation("nginx", "root", configuration)}; ${PROGRAM_PATH} -t -q -c ${CONFIGURATION}`,
     resources: () => `<group id="site">${address()}${server}</group>`,
     constraints: ({ name }) => `<rsc_location id="at-home" rsc="site" node="${name}" score="100"/>`,
     locate: async (cluster, witness) => cluster.node(await cluster.runs(witness, "web")),
