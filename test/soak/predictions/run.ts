@@ -44,7 +44,7 @@ async function observe(
   site: Site,
   sinceEpochMs: number,
   limitMs: number,
-  fault: () => Promise<unknown>,
+  fault: () => void | Promise<void>,
 ): Promise<ClientOutage> {
   const { answersEpochMs } = site;
   const readyEpochMs = Math.max(sinceEpochMs + QUIET_MS, Date.now());

@@ -79,12 +79,12 @@ export class Site {
     await this.cluster.sh(this.#victim, `kill -KILL -- -$(cat ${PID_FILE})`);
   }
 
-  /** The search for a machine's processes takes a while, in which these two would still send. */
-  async cutPower(node: ClusterNode): Promise<void> {
+  /** The node is silent and unplugged when this returns. The search for its other processes may outlast a failover, so nobody waits for it. */
+  cutPower(node: ClusterNode): void {
     this.#quorum.corosync?.get(node)?.kill("SIGKILL");
     this.cluster.signal(node, "SIGKILL");
     this.#online = this.#online.filter((one) => one !== node);
-    await this.cluster.powerOff(node);
+    void this.cluster.powerOff(node);
   }
 
   async killVoter(): Promise<void> {
@@ -98,7 +98,7 @@ export class Site {
     const lost = this.standbys.findLast((node) => votesOf(node) === 1);
     assert.ok(lost);
 
-    await this.cutPower(lost);
+    this.cutPower(lost);
     await this.cluster.together(...this.#online);
     await this.settle();
   }
