@@ -14,6 +14,8 @@ import { ADDRESS, PID_FILE, PORT, SERVICES, type Service } from "./services.ts";
 
 const CLIENT = join(import.meta.dirname, "../../bench/takeover-client.ts");
 const REQUEST_INTERVAL_MS = 50;
+/** The server leads the process group of its workers. */
+const KILL_SERVER = `kill -KILL -- -$(cat ${PID_FILE})`;
 
 export class Site {
   readonly cluster: Cluster;
@@ -74,9 +76,8 @@ export class Site {
     this.#victim = await this.service.locate(this.cluster, this.witness, this.#online.length);
   }
 
-  /** The server leads the process group of its workers. */
   async crashServer(): Promise<void> {
-    await this.cluster.sh(this.#victim, `kill -KILL -- -$(cat ${PID_FILE})`);
+    await this.cluster.sh(this.#victim, KILL_SERVER);
   }
 
   /** The node is silent and unplugged when this returns. The search for its other processes may outlast a failover, so nobody waits for it. */
@@ -85,6 +86,8 @@ export class Site {
     this.cluster.signal(node, "SIGKILL");
     this.#online = this.#online.filter((one) => one !== node);
     void this.cluster.powerOff(node);
+    // The search can miss a server that has overwritten its environment, once its node is dead.
+    void this.cluster.attempt(node, KILL_SERVER);
   }
 
   async killVoter(): Promise<void> {
