@@ -128,8 +128,7 @@ function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
     .map((change) => withStall(replicated, change))
     .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
   const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
-    if (kind === "stalled")
-      return [{ code: "no-standby", text: "it accepts writes only with a replica, and too few are left" }];
+    if (kind === "stalled") return [{ code: "no-standby", text: "too few replicas are left to confirm them" }];
     if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
     if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
     const unready = failover.unready.filter(({ service }) => service === id);

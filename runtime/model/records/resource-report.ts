@@ -33,25 +33,19 @@ const MAX_DETAIL_CHARACTERS = 120;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** Anyone can set an attribute, so malformed members are dropped. */
-export function readReport(text: string | undefined): Omit<Report, "unavailable" | "failover"> {
+export function readReport(text: string | undefined): Omit<Report, "failover"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
-  const { degraded, detail, figures } = parsed;
+  const { degraded, unavailable, detail, figures } = parsed;
   const numbers = Object.entries(isRecord(figures) ? figures : {})
     .filter((entry): entry is [string, number] => FIGURE_NAME.test(entry[0]) && Number.isFinite(entry[1]))
     .slice(0, MAX_FIGURES);
   return given({
     degraded: typeof degraded === "string" ? oneLine(degraded) : undefined,
+    unavailable: typeof unavailable === "string" ? oneLine(unavailable) : undefined,
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });
-}
-
-/** Why the instance runs but does not serve, if its report says so. */
-export function unavailableReason(text: string | null): string | undefined {
-  const parsed = text === null ? undefined : tryParseJson(text);
-  const reason = isRecord(parsed) ? parsed["unavailable"] : undefined;
-  return typeof reason === "string" ? oneLine(reason) : undefined;
 }
 
 /** Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */

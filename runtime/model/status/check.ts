@@ -31,7 +31,7 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   for (const { id, activities } of promotablePrimitives(resources))
     for (const { node, pending } of activities)
       if (pending !== undefined) found.push({ level: 1, text: `${id} is ${pending} on ${node}` });
-  for (const one of degradations(resources)) found.push({ level: 1, text: degradationText(one) });
+  for (const one of degradations(resources)) found.push({ level: one.isOutage ? 2 : 1, text: degradationText(one) });
   for (const { text, tone } of clusterRemarks(status)) {
     if (tone === "warn" || tone === "bad") found.push({ level: tone === "bad" ? 2 : 1, text });
   }

@@ -30,20 +30,27 @@ export interface Degradation {
   readonly node: string;
   /** May be empty. */
   readonly reason: string;
+  /** It does not serve, and no other instance in its role does. */
+  readonly isOutage: boolean;
 }
 
 /** All degraded instances, by report or by OCF exit code. */
 export function degradations(resources: readonly ResourceStatus[]): Degradation[] {
   return resources.flatMap(({ id, activities, members }) => [
-    ...activities
-      .filter(isDegraded)
-      .map(({ instance = id, node, degraded = "" }) => ({ resource: instance, node, reason: degraded })),
+    ...activities.filter(isDegraded).map(({ instance = id, node, role, degraded = "" }) => ({
+      resource: instance,
+      node,
+      reason: degraded,
+      isOutage:
+        role !== "Unpromoted" &&
+        activities.every((other) => other.role !== role || other.unavailable !== undefined || !isReporting(other)),
+    })),
     ...degradations(members),
   ]);
 }
 
 /** "db is degraded on n2: it does not stream from n1" */
-export function degradationText({ resource, node, reason }: Degradation): string {
+export function degradationText({ resource, node, reason }: Omit<Degradation, "isOutage">): string {
   return `${resource} is degraded on ${node}${reason === "" ? "" : `: ${reason}`}`;
 }
 

@@ -73,6 +73,9 @@ const ActivitySchema = Type.Object({
   degraded: Type.Optional(
     Type.String({ description: "It works, but its agent says that it needs attention, and why; may be empty." }),
   ),
+  unavailable: Type.Optional(
+    Type.String({ description: "It runs, but its agent says that it does not serve, and why." }),
+  ),
   detail: Type.Optional(Type.String({ description: "A short status from its latest monitor, such as streaming." })),
   figures: Type.Optional(
     Type.Record(Type.String(), Type.Number(), { description: "From its latest monitor; units last, as in lagBytes." }),

@@ -76,7 +76,9 @@ export class ReportPublisher {
       const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
       const isWithdrawal = text === null && reportText(written.report) !== null;
-      if (waitMs > 0 && !isWithdrawal) {
+      // Nor does the start of an outage: the availability record would count this monitor as passed.
+      const isOutage = report.unavailable !== undefined && written.report.unavailable === undefined;
+      if (waitMs > 0 && !isWithdrawal && !isOutage) {
         attribute.timer = setTimeout(() => this.#flush(name, attribute), waitMs).unref();
         return;
       }

@@ -16,7 +16,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { followersOfClone } from "../../model/dependencies.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { isAddressAgent } from "../../model/preflight/suppliers.ts";
-import { REPORT_PREFIX, unavailableReason } from "../../model/records/resource-report.ts";
+import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { nodeState } from "../attributes/edits.ts";
@@ -126,7 +126,7 @@ export class Witness {
   /** An attribute of this node has been set. */
   attribute(name: string, value: string | null, epochMs: number): Mark[] {
     if (!name.startsWith(REPORT_PREFIX)) return [];
-    const [id, reason] = [name.slice(REPORT_PREFIX.length), unavailableReason(value)];
+    const [id, reason] = [name.slice(REPORT_PREFIX.length), readReport(value ?? undefined).unavailable];
     const wasBlocked = this.#blocked.has(id);
     if (reason === undefined) this.#blocked.delete(id);
     else this.#blocked.set(id, reason);

@@ -7,6 +7,7 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";
+import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { instanceText } from "../../../runtime/model/status/reports.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
@@ -30,6 +31,7 @@ async function views(t: TestContext, resource: string, report: object, cibText =
   return {
     text: (await node.run("status", { columns: 80 })).out,
     replica: json.resources.at(-1)?.members[0]?.activities.find((activity) => activity.node === "n2"),
+    level: findingsOf(json).find(({ text }) => text.includes("degraded"))?.level,
     warnings: check.texts.filter((text) => text.includes("degraded")),
     findings: doctor.findings.filter(({ text }) => text.includes("degraded")).map(({ node }) => node),
     degraded: metrics.match(/^systole_resource_degraded.* 1$/gm) ?? [],
@@ -56,6 +58,13 @@ test("a degraded instance is in every view, and a narrow terminal does not trunc
   assert.deepEqual(seen.warnings, [`database is degraded on n2: ${REASON}`]);
   assert.deepEqual(seen.findings, ["n2"]);
   assert.deepEqual(seen.degraded, ['systole_resource_degraded{resource="database",node="n2"} 1']);
+});
+
+test("an instance that does not serve is critical, unless it is a replica", async (t) => {
+  const blocked = { degraded: REASON, unavailable: REASON };
+  assert.equal((await views(t, "basket", blocked)).level, 2);
+  assert.equal((await views(t, "basket", { degraded: REASON })).level, 1);
+  assert.equal((await views(t, "database", blocked)).level, 1);
 });
 
 const STARTED = 'id="database_last_0" operation="start" interval="0" call-id="9" rc-code="0"';

@@ -223,7 +223,7 @@ test("a degraded service runs, and its reason is shown", () => {
   assert.ok(web);
   assert.deepEqual(status.failedOperations, []);
   assert.equal(resourceLabel(web).text, "Started n1 (degraded on n1)");
-  assert.deepEqual(degradations([web]), [{ resource: "web", node: "n1", reason: "half full" }]);
+  assert.deepEqual(degradations([web]), [{ resource: "web", node: "n1", reason: "half full", isOutage: false }]);
 });
 
 test("cached resource data is invalidated when the defaults change", () => {

@@ -217,10 +217,10 @@ function promotionProblems({ resources, maintenance }: ClusterStatus): Problem[]
 }
 
 function degradedProblems({ resources }: ClusterStatus): Problem[] {
-  return degradations(resources).map(({ resource, node, reason }) => ({
+  return degradations(resources).map(({ resource, node, reason, isOutage }) => ({
     code: "resource-degraded",
-    level: 1,
-    title: `${resource} is degraded on ${node}`,
+    level: isOutage ? 2 : 1,
+    title: `${resource} ${isOutage ? "does not serve" : "is degraded"} on ${node}`,
     ...(reason === "" ? {} : { cause: sentence(`Its agent reports: ${reason}`) }),
     resource: baseId(resource),
     node,

@@ -83,3 +83,10 @@ test("a healthy instance does not hide a degraded one on the same node", (t) => 
   pass(1_000);
   assert.equal(node.value, reportText({ degraded: "behind" }));
 });
+
+test("the start of an outage is written at once, and its end after the gap", (t) => {
+  const { node, publisher } = open(t);
+  const blocked = { degraded: "commits wait", unavailable: "commits wait" };
+  for (const report of [{ detail: "fine" }, blocked, { detail: "fine" }]) publisher.publish("db:0", report);
+  assert.equal(node.value, reportText(blocked));
+});
