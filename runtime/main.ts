@@ -45,6 +45,7 @@ import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import { type PreflightDeps, Preflights } from "./node/preflights.ts";
+import { refreshPrimaryReports } from "./node/primary-reports.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
@@ -299,6 +300,12 @@ function followCarriers({ self }: NodeConfig, host: NodeHost): () => void {
   };
 }
 
+/** The inputs of the readiness assessment that age. */
+async function renewChecks(self: NodeConfig["self"], host: NodeHost, preflights: Preflights): Promise<void> {
+  const reports = refreshPrimaryReports({ self, host, moment: momentNow() });
+  await Promise.all([preflights.refresh(), host.checkArbiter(), reports]);
+}
+
 function runPreflights(
   deps: Omit<PreflightDeps, "timers" | "moment"> & { readonly host: NodeHost },
   closers: Closers,
@@ -421,7 +428,7 @@ async function assemble(
     redact: (text) => secrets.redact(text),
     preflightAgeMs: () => preflights.ageMs,
     checkHealth: async (cib) =>
-      (await Promise.all([checkMachine(config, cib), preflights.refresh(), host.checkArbiter()]))[0],
+      (await Promise.all([checkMachine(config, cib), renewChecks(self, host, preflights)]))[0],
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });

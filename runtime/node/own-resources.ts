@@ -1,5 +1,6 @@
 // Passes what this node's own resources do to the statistics and to the availability record.
 
+import { monitoredRole } from "../services/availability/sightings.ts";
 import type { PluginCall, PluginOutcome } from "../services/calls.ts";
 import type { OperationResult } from "../services/messages.ts";
 import type { Statistics } from "./statistics.ts";
@@ -14,6 +15,8 @@ export interface ResourceObserver {
 export class OwnResources {
   observer: ResourceObserver | undefined;
   readonly #statistics: Statistics;
+  /** Of the promoted instances, by `performance.now()`. */
+  readonly #monitorStartsMs = new Map<string, number>();
 
   constructor(statistics: Statistics) {
     this.#statistics = statistics;
@@ -26,7 +29,15 @@ export class OwnResources {
 
   called(request: PluginCall, outcome: PluginOutcome, tookMs: number): void {
     if (request.kind !== "resource-agent" || request.call.intervalMs === 0) return;
-    this.#statistics.add(request.call.resource, "monitor", tookMs);
-    this.observer?.monitored(request.call.resource.id, outcome, tookMs);
+    const { resource } = request.call;
+    this.#statistics.add(resource, "monitor", tookMs);
+    this.observer?.monitored(resource.id, outcome, tookMs);
+
+    if (monitoredRole(outcome) === "promoted") this.#monitorStartsMs.set(resource.id, performance.now() - tookMs);
+  }
+
+  /** When the last monitor began that found the resource promoted. */
+  lastMonitorStartMs(resource: string): number {
+    return this.#monitorStartsMs.get(resource) ?? Number.NEGATIVE_INFINITY;
   }
 }

@@ -10,8 +10,8 @@ import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** All of TypeBox would be 170 kB; a plugin that exceeds this has pulled in a dependency. */
-const LARGEST_PLUGIN_BYTES = 170_000;
+/** The largest, postgresql, has 170 kB, and all of TypeBox would add as much. A plugin that exceeds this has pulled in a dependency. */
+const LARGEST_PLUGIN_BYTES = 200_000;
 
 test("every plugin is built, self-contained and small, and matches its name", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",

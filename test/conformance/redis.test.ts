@@ -392,6 +392,16 @@ test("the primary's forecast is the same under load, and agrees with the electio
   }
 });
 
+test("a replica that is still in sync, but has stopped answering, is not forecast to take over", async () => {
+  const { one, replicate } = await replicating();
+  await replicate(600);
+  one.redis.offset = 700;
+
+  const report = await spec.monitor(one.context());
+  assert.ok(typeof report === "object" && "state" in report);
+  assert.deepEqual([report.figures, report.failover], [{ replicasInSync: 1 }, undefined]);
+});
+
 test("the forecast has the replicas that min-replicas-to-write needs", async () => {
   const { one, two } = await replicating();
   for (const [maxLag, writeQuorum] of [

@@ -35,6 +35,17 @@ function publishable(report: Report): Report {
   };
 }
 
+/** Bad news does not wait: the availability record would count the monitor as passed, and a prediction would count on a replica that is gone. */
+function isWorse(report: Report, written: Report): boolean {
+  const lacks = (nodesOf: (one: Report) => readonly string[] | undefined): boolean =>
+    nodesOf(written)?.some((node) => !nodesOf(report)?.includes(node)) === true;
+  return (
+    (report.unavailable !== undefined && written.unavailable === undefined) ||
+    lacks(({ failover }) => failover?.candidates) ||
+    lacks(({ failover }) => failover?.writeQuorum?.nodes)
+  );
+}
+
 export class ReportPublisher {
   readonly #attributes: OwnAttributes;
   readonly #nowMs: () => number;
@@ -76,9 +87,7 @@ export class ReportPublisher {
       const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
       const isWithdrawal = text === null && reportText(written.report) !== null;
-      // Nor does the start of an outage: the availability record would count this monitor as passed.
-      const isOutage = report.unavailable !== undefined && written.report.unavailable === undefined;
-      if (waitMs > 0 && !isWithdrawal && !isOutage) {
+      if (waitMs > 0 && !isWithdrawal && !isWorse(report, written.report)) {
         attribute.timer = setTimeout(() => this.#flush(name, attribute), waitMs).unref();
         return;
       }

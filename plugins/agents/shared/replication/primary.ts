@@ -1,6 +1,6 @@
 // Primary side of replication: measures the replicas, and keeps the in-sync set of the record within the lag limits.
 
-import { backoff, type FailoverReport, pollUntil, type ResourceReport } from "systole/sdk";
+import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
 import { isManuallyPromoted, SCORES, termOf } from "./election.ts";
 import { forecastElection } from "./forecast.ts";
 import {
@@ -136,16 +136,22 @@ function confirmingNodes({ last, caughtUp }: Measurement): string[] {
   return last.links.filter((link) => link.isAcknowledging && caughtUp.includes(link.node)).map(({ node }) => node);
 }
 
-/** `waitsAlone`: commits keep waiting when no replica is left. */
+/**
+ * `waitsAlone`: commits keep waiting when no replica is left. A replica stays in sync for a while after it has frozen, so only one that has just answered
+ * is named. If none has, there is no report: it may be merely slow.
+ */
 function failoverOf(
   record: ReplicationRecord,
   peers: readonly Peer[],
   measurement: Measurement,
   waitsAlone: boolean,
-): FailoverReport {
+): Pick<ResourceReport, "failover"> {
   const election = forecastElection(record, peers);
   const count = waitsAlone ? Math.max(record.acks, measurement.last.acks) : 0;
-  return count === 0 ? election : { ...election, writeQuorum: { count, nodes: confirmingNodes(measurement) } };
+  if (count > 0) return { failover: { ...election, writeQuorum: { count, nodes: confirmingNodes(measurement) } } };
+
+  const candidates = election.candidates.filter((node) => measurement.caughtUp.includes(node));
+  return candidates.length === 0 && election.candidates.length > 0 ? {} : { failover: { ...election, candidates } };
 }
 
 /** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. `notice` is published. */
@@ -205,8 +211,7 @@ export async function supervise(
   const detail = last.acks > 0 ? "synchronous" : "asynchronous";
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
-  const failover =
-    record?.primary === ctx.node ? { failover: failoverOf(record, peers, measurement, mayWait([])) } : {};
+  const failover = record?.primary === ctx.node ? failoverOf(record, peers, measurement, mayWait([])) : {};
   return { record, report: { state: "promoted", detail, figures, ...problem, ...failover } };
 }
 

@@ -84,6 +84,13 @@ test("a healthy instance does not hide a degraded one on the same node", (t) => 
   assert.equal(node.value, reportText({ degraded: "behind" }));
 });
 
+test("the loss of a failover candidate is written at once, and its return after the gap", (t) => {
+  const { node, publisher } = open(t);
+  const reports = [["n2", "n3"], ["n3"], ["n2", "n3"]].map((candidates) => ({ failover: { candidates } }));
+  for (const report of reports) publisher.publish("db:0", report);
+  assert.equal(node.value, reportText(reports[1]));
+});
+
 test("the start of an outage is written at once, and its end after the gap", (t) => {
   const { node, publisher } = open(t);
   const blocked = { degraded: "commits wait", unavailable: "commits wait" };
