@@ -39,7 +39,7 @@ test("Redis fails over as predicted, and not when its replicas are cut off", { s
 
   // The links of the cluster keep working.
   for (const { id } of others(second)) await cluster.sh(second, `ip route add blackhole 192.0.2.${id}`);
-  await cluster.sh(second, "redis-cli set key value");
+  await cluster.sh(second, "redis-cli -a my-password set key value | grep -x OK");
   const { out } = await cluster.attempt(second, `systole what-if ${second.name} --json`);
   assert.notEqual(JSON.parse(out).verdict, "survives", "it does not rely on the last monitor");
   await predicts(cluster, second, "fails unpromoted out-of-sync");
