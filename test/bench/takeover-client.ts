@@ -1,5 +1,5 @@
 // The client of the takeover benchmark: `takeover-client.ts ADDRESS PORT INTERVAL_MS [redis]`. It opens a new connection at every interval without waiting for
-// earlier ones, so that no timeout or retransmission of TCP adds to a gap. It prints "EPOCH_MS BODY" for each complete response.
+// earlier ones, so that no timeout or retransmission of TCP adds to a gap. It prints "EPOCH_MS BODY SENT_EPOCH_MS" for each complete response.
 
 import { connect } from "node:net";
 import { Client } from "../lab/client.ts";
@@ -15,6 +15,7 @@ const [host = "", port, intervalMs, protocol] = process.argv.slice(2);
 const { query, pattern } = protocol === "redis" ? REDIS : HTTP;
 
 function request(): Promise<string | undefined> {
+  const sentEpochMs = Date.now();
   const socket = connect(Number(port), host).setEncoding("latin1").setTimeout(TIMEOUT_MS);
   let response = "";
   socket.write(query);
@@ -24,7 +25,10 @@ function request(): Promise<string | undefined> {
   // A request that fails is part of the gap.
   socket.on("timeout", () => socket.destroy()).on("error", () => {});
   return new Promise((resolve) => {
-    socket.on("end", () => resolve(pattern.exec(response)?.[1]));
+    socket.on("end", () => {
+      const body = pattern.exec(response)?.[1];
+      resolve(body && `${body} ${sentEpochMs}`);
+    });
     socket.on("close", () => resolve(undefined));
   });
 }

@@ -16,8 +16,8 @@ import { Site } from "./site.ts";
 const RECOVERY_LIMIT_MS = 27_000;
 /** Added to that limit: the detection itself, and two more in the fence delay. */
 const DETECTIONS_IN_RECOVERY = 3;
-/** An answer may be on its way at the fault. */
-const IN_FLIGHT_MS = 100;
+/** A killed process may answer for a moment longer. */
+const DYING_MS = 100;
 /** The client is served for this long before each fault. */
 const QUIET_MS = 3_000;
 /** An outage that is still open in the record after this time is judged as it is. */
@@ -46,17 +46,18 @@ async function observe(
   limitMs: number,
   fault: () => void | Promise<void>,
 ): Promise<ClientOutage> {
-  const { answersEpochMs } = site;
+  const { answers } = site;
   const readyEpochMs = Math.max(sinceEpochMs + QUIET_MS, Date.now());
-  await eventually(() => (answersEpochMs.at(-1) ?? 0) > readyEpochMs, "the client is served");
+  await eventually(() => (answers.at(-1)?.epochMs ?? 0) > readyEpochMs, "the client is served");
 
   const beganEpochMs = Date.now();
   await fault();
-  const injectedEpochMs = Date.now() + IN_FLIGHT_MS;
-  const firstAfter = () => answersEpochMs.find((epochMs) => epochMs > injectedEpochMs);
+  const injectedEpochMs = Date.now() + DYING_MS;
+  // By the time of the request: on a busy machine, the client may read an earlier answer long after the fault.
+  const firstAfter = () => answers.find(({ sentEpochMs }) => sentEpochMs > injectedEpochMs)?.epochMs;
   while (firstAfter() === undefined && Date.now() - injectedEpochMs < limitMs) await sleep(100);
 
-  const fromEpochMs = answersEpochMs.findLast((epochMs) => epochMs <= injectedEpochMs) ?? beganEpochMs;
+  const fromEpochMs = answers.findLast(({ epochMs }) => epochMs <= injectedEpochMs)?.epochMs ?? beganEpochMs;
   return { fromEpochMs, toEpochMs: firstAfter() };
 }
 

@@ -20,8 +20,8 @@ const KILL_SERVER = `kill -KILL -- -$(cat ${PID_FILE})`;
 export class Site {
   readonly cluster: Cluster;
   readonly service: Service;
-  /** When the client was served. The list grows. */
-  readonly answersEpochMs: number[] = [];
+  /** When the client was served, and when it had asked. The list grows. */
+  readonly answers: { readonly epochMs: number; readonly sentEpochMs: number }[] = [];
   readonly #quorum: QuorumSetup;
   #victim: ClusterNode;
   #online: readonly ClusterNode[];
@@ -135,6 +135,9 @@ export class Site {
   #startClient(scope: Scope): void {
     const words = [ADDRESS, `${PORT}`, `${REQUEST_INTERVAL_MS}`, this.service.protocol];
     const client = startDaemon(scope, this.cluster, "client", [process.execPath, "--import", "tsx", CLIENT, ...words]);
-    createInterface(client.stdout).on("line", (line) => this.answersEpochMs.push(Number.parseInt(line, 10)));
+    createInterface(client.stdout).on("line", (line) => {
+      const [epochMs = 0, , sentEpochMs = 0] = line.split(" ").map(Number);
+      this.answers.push({ epochMs, sentEpochMs });
+    });
   }
 }
