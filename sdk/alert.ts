@@ -134,6 +134,8 @@ export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permi
    */
   readonly parameters: Schema;
   readonly permissions?: P;
+  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Suggested timeout, such as "10s". The meta attribute `timeout` in the CIB applies (default 30s). */

@@ -32,6 +32,8 @@ export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permiss
   /** Schema of `quorum.arbiter.parameters` in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
+  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  readonly strict?: boolean;
   /** Memory limit of the plugin's process. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Informational. The cluster allows 1.5 s for a call from a waiting partition, and 5 s for others. */

@@ -48,6 +48,8 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   /** Schema of the instance parameters. The host handles `pcmk_*`. */
   readonly parameters: Schema;
   readonly permissions?: P;
+  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Suggested timeouts, such as "5s". */

@@ -107,6 +107,8 @@ export interface ResourceAgentSpec<
   /** Schema of the instance parameters. The host validates them and fills in defaults; `systole plugin describe` shows them. */
   readonly parameters: Schema;
   readonly permissions?: P;
+  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Timeouts to suggest to configuration tools, such as "20s". The operation's timeout in the CIB applies. */

@@ -98,6 +98,8 @@ export interface TransportSpec<
   /** Schema of the transport's settings in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
+  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  readonly strict?: boolean;
   readonly provides: TransportProvides<Views>;
   /**
    * Binds and starts receiving. `ctx.signal` fires when the node stops. If it cannot start, it rejects with one sentence that names the address and the

@@ -9,6 +9,7 @@ type DollarFactory = (context: StandardContext, fail: (error: unknown) => void) 
 interface Binding {
   /** A transport's call continues after `open` has returned, until its signal fires. */
   readonly outlivesResult: boolean;
+  readonly isStrict: boolean;
   readonly createDollar: DollarFactory | undefined;
 }
 
@@ -30,7 +31,8 @@ function isContext(value: unknown): value is StandardContext {
 /** Binds the functions of a plugin. Any other value is returned unchanged, for the loader to refuse. */
 export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknown {
   if (!isRecord(plugin) || !isRecord(plugin["spec"])) return plugin;
-  const binding = { outlivesResult: plugin["kind"] === "transport", createDollar };
+  const isStrict = plugin["spec"]["strict"] === true;
+  const binding = { outlivesResult: plugin["kind"] === "transport", isStrict, createDollar };
   return { ...plugin, spec: bindGroup(plugin["spec"], binding, FUNCTION_DEPTH) };
 }
 
@@ -59,7 +61,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
       if (!keepsCall) call.end();
       finish();
     };
-    const call: Call = new Call(context, (error) => {
+    const call: Call = new Call(context, binding.isStrict, (error) => {
       if (settled) context.log.warn(`Uncaught error after the call had returned: ${textOf(error)}`);
       settle(() => reject(explained(error, call)));
     });

@@ -31,6 +31,8 @@ const storage = new AsyncLocalStorage<Call | undefined>();
 
 export class Call {
   readonly context: StandardContext;
+  /** `strict` of the plugin's definition. */
+  readonly isStrict: boolean;
   readonly #onFailure: (error: unknown) => void;
   readonly #cleanups = new Set<() => void>();
   readonly #unfinished = new Set<Promise<unknown>>();
@@ -39,8 +41,9 @@ export class Call {
   /** The last connection or request that was denied. Libraries tend to report such an error as something else. */
   denial: string | undefined;
 
-  constructor(context: StandardContext, onFailure: (error: unknown) => void) {
+  constructor(context: StandardContext, isStrict: boolean, onFailure: (error: unknown) => void) {
     this.context = context;
+    this.isStrict = isStrict;
     this.#onFailure = onFailure;
   }
 

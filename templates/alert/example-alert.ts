@@ -5,6 +5,7 @@ import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
 export default defineAlertSink({
   name: "example-alert",
   summary: "Writes alerts into a room of a chat",
+  strict: true,
   parameters: Type.Object({
     url: Type.String({
       description: "Address of the room, such as https://chat.example.net/rooms/operators",

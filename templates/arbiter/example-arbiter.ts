@@ -24,6 +24,7 @@ function decoded(base64: string): string {
 export default defineArbiter({
   name: "example-arbiter",
   summary: "A register in Consul's store of keys, by check-and-set",
+  strict: true,
   parameters: Type.Object({
     url: Type.String({
       description: "URL of the key, unique per cluster, such as https://consul.example.net:8501/v1/kv/systole/shop",

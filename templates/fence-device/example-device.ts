@@ -18,6 +18,7 @@ function login(params: Parameters): Record<string, string> {
 export default defineFenceDevice({
   name: "example-device",
   summary: "Switches plugs of a power switch over HTTP",
+  strict: true,
   parameters: Type.Object({
     url: Type.String({
       description: "Address of the switch, such as https://pdu.example.net",

@@ -5,6 +5,7 @@ import { AgentError, checkFile, defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "example-agent",
   summary: "Keeps a marker file in place",
+  strict: true,
   parameters: Type.Object({
     file: Type.String({ description: "Absolute path of the marker file", pattern: "^/" }),
     text: Type.String({ description: "Content of the marker file", default: "here" }),

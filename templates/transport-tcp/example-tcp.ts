@@ -14,6 +14,7 @@ function endpoint(written: string): Endpoint {
 export default defineTransport({
   name: "example-tcp",
   summary: "Direct TCP between the configured nodes",
+  strict: true,
   parameters: Type.Object({
     timeoutMs: Type.Integer({
       default: 1_000,

@@ -12,6 +12,7 @@ function endpoint(peer: TransportPeer): { readonly address: string; readonly por
 export default defineTransport({
   name: "example-transport",
   summary: "Unicast UDP over one link",
+  strict: true,
   parameters: Type.Object({}),
   // {self} and {peers} stand for the addresses in the node's configuration.
   permissions: { net: ["{self}/udp", "{peers}/udp"] },

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,25 +20,32 @@ export function scratchDirectory(): string {
 
 export interface Sandboxed {
   /** What the step returned. Fails the test if the call failed. */
-  result(step: string, parameters?: Readonly<Record<string, string | number>>): Promise<unknown>;
+  result(step: string, parameters?: Readonly<Record<string, string | number>>, timeoutMs?: number): Promise<unknown>;
   /** Why the call failed. Fails the test if it did not. */
   failure(step: string, parameters?: Readonly<Record<string, string | number>>, timeoutMs?: number): Promise<string>;
   readonly log: readonly string[];
+}
+
+interface AgentOptions {
+  readonly strict?: boolean;
+  /** A directory with files that the source imports. */
+  readonly files?: string;
 }
 
 const RESULT = "result: ";
 const PARAMETERS = ["url", "port", "path", "ca", "cert", "key"];
 
 /** `source` defines `steps`, an object of functions of `ctx`. The parameters are those of PARAMETERS. */
-export function sandboxed(permissions: Permissions, source: string): Sandboxed {
+export function sandboxed(permissions: Permissions, source: string, options: AgentOptions = {}): Sandboxed {
   const directory = mkdtempSync(join(tmpdir(), "systole-standard-"));
+  if (options.files !== undefined) cpSync(options.files, directory, { recursive: true });
   const parameters = PARAMETERS.map((name) => `${name}: Type.Optional(Type.String())`);
   writeFileSync(
     join(directory, "steps.ts"),
     `import { defineResourceAgent, Type } from "systole/sdk";
 ${source}
 export default defineResourceAgent({ name: "steps", summary: "Runs one step", permissions: ${JSON.stringify(permissions)},
-  parameters: Type.Object({ step: Type.String(), ${parameters} }), async start() {}, async stop() {},
+  strict: ${options.strict === true}, parameters: Type.Object({ step: Type.String(), ${parameters} }), async start() {}, async stop() {},
   async monitor(ctx) { return { failed: "${RESULT}" + JSON.stringify((await steps[ctx.params.step](ctx)) ?? null) }; } });`,
   );
   const log: string[] = [];
@@ -73,8 +80,8 @@ export default defineResourceAgent({ name: "steps", summary: "Runs one step", pe
   };
   return {
     log,
-    async result(step, given) {
-      const reason = await call(step, given);
+    async result(step, given, timeoutMs) {
+      const reason = await call(step, given, timeoutMs);
       assert.ok(reason.startsWith(RESULT), `${step}: ${reason}\n${log.slice(-8).join("\n")}`);
       return JSON.parse(reason.slice(RESULT.length));
     },

@@ -1,0 +1,73 @@
+// The rule that no option of a standard API is silently ignored. Each function has a table with every option of its type in @types/node, which the
+// type checker keeps complete. What is unsupported throws in a strict plugin. Any other may have come to rely on it, and gets a warning.
+
+import { findCall } from "./call.ts";
+import { unsupported } from "./errors.ts";
+
+interface Limitation {
+  /** A sentence that names an alternative. */
+  readonly instead: string;
+  /** Whether this value asks only for what happens anyway. Libraries spell out defaults. */
+  readonly accepts: (value: unknown) => boolean;
+  /** Throws in every plugin. */
+  readonly isRefused: boolean;
+}
+
+/** `supported`: it has the effect that it has in Node.js. `harmless`: it has none, and no result depends on that. */
+export type OptionRule = "supported" | "harmless" | Limitation;
+
+type NamesOf<Options> = Options extends object ? keyof Options & string : never;
+
+/** A rule for each option of a type, or of a union of types. */
+export type OptionTable<Options> = { readonly [Name in NamesOf<Options>]: OptionRule };
+
+type Accepted = readonly unknown[] | ((value: unknown) => boolean);
+
+function limitation(instead: string, accepted: Accepted, isRefused: boolean): Limitation {
+  const accepts = typeof accepted === "function" ? accepted : (value: unknown) => accepted.includes(value);
+  return { instead, accepts, isRefused };
+}
+
+/** An option that has no effect. It throws in a strict plugin, and warns in others. */
+export function ignored(instead: string, accepted: Accepted = []): Limitation {
+  return limitation(instead, accepted, false);
+}
+
+/** An option that throws in every plugin. Only for one that no release has ignored. */
+export function refused(instead: string, accepted: Accepted = []): Limitation {
+  return limitation(instead, accepted, true);
+}
+
+/** Applies a table. As in Node.js, other members are not looked at: libraries pass on their own settings. `api`: such as `net.connect`. */
+export function checkOptions(api: string, table: Readonly<Record<string, OptionRule>>, options: unknown): void {
+  if (typeof options !== "object" || options === null) return;
+
+  for (const [name, rule] of Object.entries(table)) {
+    if (typeof rule === "string") continue;
+    const value: unknown = Reflect.get(options, name);
+    if (value === undefined || value === null || rule.accepts(value)) continue;
+
+    const what = `The option ${name} of ${api}`;
+    if (rule.isRefused) throw unsupported(what, rule.instead);
+    reportUnsupported(what, rule.instead);
+  }
+}
+
+/** For an option without effect, or a result that is not known. Throws in a strict plugin; in others the caller goes on as earlier releases did. */
+export function reportUnsupported(what: string, instead: string): void {
+  if (!keepsEarlierBehaviour(`${what} does not work as in Node.js. ${instead}`)) throw unsupported(what, instead);
+}
+
+const warned = new Set<string>();
+
+/** Whether the plugin is not strict. It is then warned of the difference, once. Call it only when the difference has an effect. */
+export function keepsEarlierBehaviour(difference: string): boolean {
+  const call = findCall();
+  if (call?.isStrict === true) return false;
+
+  if (!warned.has(difference)) {
+    warned.add(difference);
+    (call?.context.log ?? console).warn(`${difference} This plugin goes on, because it does not have strict: true.`);
+  }
+  return true;
+}
