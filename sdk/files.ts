@@ -23,6 +23,20 @@ export interface DirectoryEntry {
   readonly type: FileType;
 }
 
+/** The other fields of stat(2), as decimal numbers, because they can exceed 2^53. */
+export type FileDetails = Readonly<
+  Record<
+    "dev" | "ino" | "nlink" | "rdev" | "blksize" | "blocks" | "atimeNs" | "mtimeNs" | "ctimeNs" | "birthtimeNs",
+    string
+  >
+>;
+
+/** The owner and the group of a file, each by name or number. What is absent stays as it is. */
+export interface FileOwner {
+  readonly user?: string | number;
+  readonly group?: string | number;
+}
+
 /** The metadata of a file. */
 export interface FileStatus {
   readonly type: FileType;
@@ -33,6 +47,8 @@ export interface FileStatus {
   readonly gid: number;
   /** In `Date.now()` time. */
   readonly modifiedAtMs: number;
+  /** Always present on a node; optional in fakes. */
+  readonly details?: FileDetails;
 }
 
 /** Under `permissions.read`. A missing file or directory is `undefined`. */
@@ -58,6 +74,8 @@ export interface WriteOptions {
    * followed or refused, never replaced. A file that cannot be replaced atomically, as in `/proc/sys`, is written in place.
    */
   readonly preserve?: boolean;
+  /** Resolves only when the file and its name are on the disk. */
+  readonly flush?: boolean;
 }
 
 /** Under `permissions.write`. */
@@ -72,4 +90,8 @@ export interface FileWriter extends WriteFiles {
   rename(from: string, to: string): Promise<void>;
   /** Permission bits up to 0o777, of a regular file, or of a directory whose whole content may be written. */
   chmod(path: string, mode: number): Promise<void>;
+  /** Changes the owner of what `chmod` may change. Always present on a node; optional in fakes. */
+  chown?(path: string, owner: FileOwner): Promise<void>;
+  /** Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. Always present on a node; optional in fakes. */
+  removeExisting?(path: string, type: "file" | "directory"): Promise<void>;
 }

@@ -27,8 +27,14 @@ export interface ProgramOptions {
   readonly user?: string;
 }
 
+/** Options of `ctx.shell`. */
+export interface ShellOptions extends ProgramOptions {
+  /** With false, the program gets `env` instead of the node's environment. In another `directory` than `/`, it still gets `PATH`. */
+  readonly inheritEnv?: boolean;
+}
+
 /** Options of `ctx.spawn`. */
-export interface SpawnOptions extends ProgramOptions {
+export interface SpawnOptions extends ShellOptions {
   /** The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted. */
   readonly pipeline?: readonly (readonly string[])[];
 }
@@ -57,7 +63,7 @@ export interface Subprocess {
 export type Spawn = (program: string, args?: readonly string[], options?: SpawnOptions) => Promise<Subprocess>;
 
 /** Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything. */
-export type Shell = (script: string, options?: ProgramOptions) => Promise<Subprocess>;
+export type Shell = (script: string, options?: ShellOptions) => Promise<Subprocess>;
 
 /** TLS options. By default the server needs a certificate that this machine trusts. */
 export interface TlsOptions {
@@ -78,8 +84,16 @@ export interface TlsOptions {
   readonly alpn?: readonly string[];
 }
 
+/** How a TCP connection reaches its peer. */
+export interface TcpRoute {
+  /** The source address: one of this machine. Default: the choice of the system. */
+  readonly localAddress?: string;
+  /** Uses only the IPv4 or the IPv6 addresses of a name. */
+  readonly family?: 4 | 6;
+}
+
 /** The target of a TCP connection. */
-export interface TcpPeer {
+export interface TcpPeer extends TcpRoute {
   /** Host name or address. A name that resolves to this machine or to a link-local address may need a grant for that address too. */
   readonly host: string;
   readonly port: number;
@@ -162,7 +176,7 @@ export interface UnixClient {
 export type HeaderPairs = readonly (readonly [name: string, value: string])[];
 
 /** An HTTP request with a binary or streamed body. */
-export interface HttpRequestOptions {
+export interface HttpRequestOptions extends TcpRoute {
   /** Default GET. */
   readonly method?: string;
   readonly headers?: HeaderPairs;
@@ -174,12 +188,25 @@ export interface HttpRequestOptions {
   readonly signal?: AbortSignal;
 }
 
+/** How an HTTP response arrived. */
+export interface HttpDetails {
+  /** Such as `1.1`. */
+  readonly version: string;
+  /** The names of `headers`, as the server wrote them. */
+  readonly headerNames: readonly string[];
+  /** Absent on a Unix socket. */
+  readonly local?: Endpoint | undefined;
+  readonly remote?: Endpoint | undefined;
+}
+
 /** An HTTP response whose body is still to be read. Redirects are not followed, and the body is not decompressed. */
 export interface HttpResponse extends ByteReader {
   readonly status: number;
   readonly statusText: string;
   /** Names in lower case. */
   readonly headers: HeaderPairs;
+  /** Always present on a node; optional in fakes. */
+  readonly details?: HttpDetails;
   /** Discards the rest of the body. Idempotent. */
   close(): Promise<void>;
 }

@@ -51,6 +51,11 @@ export class Call {
     return this.#ended;
   }
 
+  /** Nodes before feature level 6 lack `chown`, and refuse the options that came with it. */
+  get isOnOlderNode(): boolean {
+    return this.context.fs.chown === undefined;
+  }
+
   /** Whether it has used a standard API that reaches the host. */
   get usedStandardApi(): boolean {
     return this.#usedStandardApi;

@@ -1,6 +1,7 @@
 // Errors of the standard APIs, in the form that code written for Node.js expects.
 
 import { AgentError, isAgentError } from "../mod.ts";
+import { ERRORS } from "./linux-numbers.ts";
 
 /** An error with a system code, as Node's modules throw them. Its `cause` is the error of the capability. */
 export interface SystemError extends Error {
@@ -9,12 +10,14 @@ export interface SystemError extends Error {
 
 /** `details`: further members, such as `syscall` and `path`. */
 export function systemError(code: string, message: string, details: object = {}): SystemError {
-  return Object.assign(new Error(message), details, { code });
+  const number = ERRORS[code];
+  return Object.assign(new Error(message), number === undefined ? {} : { errno: -number }, details, { code });
 }
 
 /** Converts a capability error as Node would report it. A denial is `EACCES`, with the manifest line to add in its message. */
 export function toSystemError(error: unknown, details: object = {}): Error {
   if (!isAgentError(error)) return error instanceof Error ? error : new Error(String(error));
+  if (error.code === "unimplemented") return error;
   const code = error.denied === true ? "EACCES" : (error.systemCode ?? "EIO");
   return systemError(code, error.message, { ...details, cause: error });
 }

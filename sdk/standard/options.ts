@@ -1,7 +1,7 @@
 // The rule that no option of a standard API is silently ignored. Each function has a table with every option of its type in @types/node, which the
 // type checker keeps complete. What is unsupported throws in a strict plugin. Any other may have come to rely on it, and gets a warning.
 
-import { findCall } from "./call.ts";
+import { type Call, findCall } from "./call.ts";
 import { unsupported } from "./errors.ts";
 
 interface Limitation {
@@ -56,6 +56,12 @@ export function checkOptions(api: string, table: Readonly<Record<string, OptionR
 /** For an option without effect, or a result that is not known. Throws in a strict plugin; in others the caller goes on as earlier releases did. */
 export function reportUnsupported(what: string, instead: string): void {
   if (!keepsEarlierBehaviour(`${what} does not work as in Node.js. ${instead}`)) throw unsupported(what, instead);
+}
+
+/** Whether the node can do `what`, which an older release cannot. Otherwise like `reportUnsupported`. */
+export function isSupportedByNode(call: Call, what: string): boolean {
+  if (call.isOnOlderNode) reportUnsupported(`${what} on this node`, "Upgrade Systole on it.");
+  return !call.isOnOlderNode;
 }
 
 const warned = new Set<string>();

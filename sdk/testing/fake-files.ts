@@ -2,7 +2,15 @@
 
 import { posix } from "node:path";
 import { AgentError } from "../errors.ts";
-import type { DirectoryEntry, FileReader, FileStatus, FileWriter, WriteOptions } from "../files.ts";
+import type {
+  DirectoryEntry,
+  FileDetails,
+  FileOwner,
+  FileReader,
+  FileStatus,
+  FileWriter,
+  WriteOptions,
+} from "../files.ts";
 import { checkMode, DIRECTORY_MODE, FILE_MODE } from "../grants/modes.ts";
 import type { FakeGuard } from "./fake-pipe.ts";
 
@@ -14,6 +22,16 @@ interface Details {
 
 /** Modes of the files that the test has provided. */
 const GIVEN_MODES = { file: 0o644, directory: 0o755 };
+
+/** The fake world has every name. This number stands for all but root. */
+const NAMED_ACCOUNT_ID = 1_000;
+const ROOT = { uid: 0, gid: 0 };
+const BLOCK_BYTES = 512;
+
+function accountId(account: string | number | undefined, before: number): number {
+  if (typeof account !== "string") return account ?? before;
+  return account === "root" ? 0 : NAMED_ACCOUNT_ID;
+}
 
 function failure(systemCode: string, action: string, path: string): AgentError {
   return new AgentError("generic", `Cannot ${action} ${path} (${systemCode}).`, { systemCode });
@@ -29,6 +47,8 @@ export class FakeFileSystem {
   readonly #details = new Map<string, Details>();
   /** Modes by path. */
   readonly #directories = new Map<string, number>();
+  readonly #owners = new Map<string, typeof ROOT>();
+  readonly #inodes = new Map<string, number>();
 
   /** `texts` is the source of truth: a test may change it at any time. */
   constructor(texts: Map<string, string>, nowMs: () => number) {
@@ -36,7 +56,7 @@ export class FakeFileSystem {
     this.#nowMs = nowMs;
   }
 
-  capability(guard: FakeGuard): FileReader & FileWriter {
+  capability(guard: FakeGuard): FileReader & Required<FileWriter> {
     const guarded =
       <Args extends unknown[], Result>(perform: (path: string, ...args: Args) => Result) =>
       async (path: string, ...args: Args): Promise<Result> => {
@@ -62,15 +82,21 @@ export class FakeFileSystem {
         if (type === undefined) this.#directories.set(path, mode);
         else if (type === "file" || options?.recursive !== true) throw failure("EEXIST", "make the directory", path);
       }),
-      removeDirectory: guarded((path) => {
-        if ((this.#list(path)?.length ?? 0) > 0) throw failure("ENOTEMPTY", "remove", path);
-        this.#directories.delete(path);
+      removeDirectory: guarded((path) => this.#removeDirectory(path)),
+      removeExisting: guarded((path, type: "file" | "directory") => {
+        const found = this.#stat(path)?.type;
+        if (found === undefined) throw failure("ENOENT", "remove", path);
+        if (found !== type) throw failure(found === "file" ? "ENOTDIR" : "EISDIR", "remove", path);
+        if (type === "file") this.#remove(path);
+        else this.#removeDirectory(path);
       }),
       rename: guarded((from, to: string) => {
         const file = this.#file(from);
         if (file === undefined) throw failure(this.#stat(from) === undefined ? "ENOENT" : "EISDIR", "rename", from);
+        const owner = this.#owners.get(from) ?? ROOT;
         this.#remove(from);
         this.#store(to, file);
+        this.#owners.set(to, owner);
       }),
       chmod: guarded((path, mode: number) => {
         checkMode(mode, path);
@@ -78,6 +104,11 @@ export class FakeFileSystem {
         if (file !== undefined) this.#store(path, { ...file, mode });
         else if (this.#stat(path) !== undefined) this.#directories.set(path, mode);
         else throw failure("ENOENT", "change the mode of", path);
+      }),
+      chown: guarded((path, { user, group }: FileOwner) => {
+        const before = this.#stat(path);
+        if (before === undefined) throw failure("ENOENT", "change the owner of", path);
+        this.#owners.set(path, { uid: accountId(user, before.uid), gid: accountId(group, before.gid) });
       }),
     };
   }
@@ -101,6 +132,7 @@ export class FakeFileSystem {
     if (exclusive === true && before !== undefined) throw failure("EEXIST", "write", path);
     const kept = append === true || preserve === true ? before : undefined;
     const whole = append === true && kept !== undefined ? Buffer.concat([kept.bytes, bytes]) : bytes;
+    if (kept === undefined) this.#owners.delete(path);
     this.#store(path, { mode: kept?.mode ?? mode, modifiedAtMs: this.#nowMs(), bytes: whole });
   }
 
@@ -109,6 +141,13 @@ export class FakeFileSystem {
     if (this.#texts.delete(path) && !this.#directories.has(parent))
       this.#directories.set(parent, GIVEN_MODES.directory);
     this.#details.delete(path);
+    this.#owners.delete(path);
+  }
+
+  #removeDirectory(path: string): void {
+    if ((this.#list(path)?.length ?? 0) > 0) throw failure("ENOTEMPTY", "remove", path);
+    this.#directories.delete(path);
+    this.#owners.delete(path);
   }
 
   #list(path: string): DirectoryEntry[] | undefined {
@@ -124,11 +163,27 @@ export class FakeFileSystem {
 
   #stat(path: string): FileStatus | undefined {
     const file = this.#file(path);
-    const owner = { uid: 0, gid: 0 };
-    if (file !== undefined)
-      return { type: "file", sizeBytes: file.bytes.length, mode: file.mode, modifiedAtMs: file.modifiedAtMs, ...owner };
-    if (this.#list(path) === undefined) return undefined;
-    const mode = this.#directories.get(path) ?? GIVEN_MODES.directory;
-    return { type: "directory", sizeBytes: 0, mode, modifiedAtMs: 0, ...owner };
+    if (file === undefined && this.#list(path) === undefined) return undefined;
+
+    const [sizeBytes, modifiedAtMs] = [file?.bytes.length ?? 0, file?.modifiedAtMs ?? 0];
+    return {
+      type: file === undefined ? "directory" : "file",
+      sizeBytes,
+      mode: file?.mode ?? this.#directories.get(path) ?? GIVEN_MODES.directory,
+      modifiedAtMs,
+      ...(this.#owners.get(path) ?? ROOT),
+      details: this.#detailsOf(path, sizeBytes, modifiedAtMs),
+    };
+  }
+
+  /** One device holds all files. */
+  #detailsOf(path: string, sizeBytes: number, modifiedAtMs: number): FileDetails {
+    const inode = this.#inodes.get(path) ?? this.#inodes.size + 1;
+    this.#inodes.set(path, inode);
+
+    const timeNs = `${BigInt(Math.round(modifiedAtMs)) * 1_000_000n}`;
+    const times = { atimeNs: timeNs, mtimeNs: timeNs, ctimeNs: timeNs, birthtimeNs: timeNs };
+    const blocks = `${Math.ceil(sizeBytes / BLOCK_BYTES)}`;
+    return { dev: "1", ino: `${inode}`, nlink: "1", rdev: "0", blksize: "4096", blocks, ...times };
   }
 }

@@ -2,7 +2,7 @@
 
 import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
-import type { FileType } from "../../../sdk/mod.ts";
+import type { FileDetails, FileType } from "../../../sdk/mod.ts";
 
 export interface FileFacts {
   readonly type: FileType;
@@ -57,6 +57,23 @@ export function factsOf(stats: BigIntStats): FileFacts {
     nlink: Number(stats.nlink),
     mtimeMs: Number(stats.mtimeNs / NANOSECONDS) * 1e3 + Number(stats.mtimeNs % NANOSECONDS) / 1e6,
   };
+}
+
+async function describe(path: string): Promise<FileFacts & { readonly details: FileDetails }> {
+  const stats = await fs.lstat(path, BIGINT);
+  const details = {
+    dev: `${stats.dev}`,
+    ino: `${stats.ino}`,
+    nlink: `${stats.nlink}`,
+    rdev: `${stats.rdev}`,
+    blksize: `${stats.blksize}`,
+    blocks: `${stats.blocks}`,
+    atimeNs: `${stats.atimeNs}`,
+    mtimeNs: `${stats.mtimeNs}`,
+    ctimeNs: `${stats.ctimeNs}`,
+    birthtimeNs: `${stats.birthtimeNs}`,
+  };
+  return { ...factsOf(stats), details };
 }
 
 async function withFile<Result>(
@@ -134,6 +151,9 @@ const calls = {
   unlink: (path: string) => fs.unlink(path),
   rename: (from: string, to: string) => fs.rename(from, to),
   chmod: (path: string, mode: number) => fs.chmod(path, mode),
+  chown: (path: string, uid: number, gid: number) => fs.chown(path, uid, gid),
+  flush: (path: string) => withFile(path, constants.O_RDONLY | constants.O_NONBLOCK, (file) => file.sync()),
+  describe,
   list,
   create,
   readHead: (path: string, maxBytes: number) => withFile(path, READ_FLAGS, (file) => readHead(file, maxBytes)),

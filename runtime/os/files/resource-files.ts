@@ -13,7 +13,15 @@ const CALLS_PER_MOUNT = 4;
 /** Calls wait as long as their file system hangs, and each monitor adds one. */
 const MAX_WAITING_CALLS = 1_000;
 /** These act on a symbolic link itself. */
-const ON_LINK: ReadonlySet<CallName> = new Set(["lstat", "readlink", "readHead", "unlink", "rename", "create"]);
+const ON_LINK: ReadonlySet<CallName> = new Set([
+  "lstat",
+  "describe",
+  "readlink",
+  "readHead",
+  "unlink",
+  "rename",
+  "create",
+]);
 
 interface Isolation {
   readonly mounts: Pick<Mounts, "foreignMountOf">;

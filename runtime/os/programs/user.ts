@@ -38,7 +38,7 @@ export function findAccount(name: string): Account | undefined {
   return /^\d+$/.test(uid) && /^\d+$/.test(gid) ? { uid: Number(uid), gid: Number(gid), home: home || "/" } : undefined;
 }
 
-function findGroupId(name: string): number | undefined {
+export function findGroupId(name: string): number | undefined {
   const [, , gid = ""] = entryOf(GROUPS, name);
   return /^\d+$/.test(gid) ? Number(gid) : undefined;
 }

@@ -188,6 +188,7 @@ export function bindInstance(
     resource,
     params: values,
     permissions,
+    isStrict: plugin.strict,
     grants: createGrants(path, resource, permissions, placeholders, onDenied, onUse, plugin.asked),
     redact: clean,
     log: taggedLog(deps.log, path, resource, clean),

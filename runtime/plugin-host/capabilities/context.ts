@@ -47,6 +47,7 @@ import { HOST_KEYS, type InstanceState } from "./state.ts";
 export interface HostContext extends Omit<BaseContext<Readonly<Record<string, unknown>>>, "signal"> {
   readonly lifetime: Lifetime;
   readonly redact: (text: string) => string;
+  readonly isStrict?: boolean | undefined;
   readonly run?: Run;
   readonly daemon?: Required<Daemon>;
   readonly fetch?: Fetch;
@@ -85,6 +86,8 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly resource: string;
   readonly params: Readonly<Record<string, unknown>>;
   readonly permissions: Permissions;
+  /** `strict` of the plugin's definition. */
+  readonly isStrict?: boolean | undefined;
   readonly grants: InstanceGrants;
   readonly log: Log;
   readonly redact: (text: string) => string;
@@ -118,6 +121,7 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
     lifetime,
     log: parts.log,
     redact: parts.redact,
+    isStrict: parts.isStrict,
     traceCall: call.traceCall,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
     remainingMs: () => Math.max(0, endsMs - performance.now()),

@@ -11,7 +11,7 @@ import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
 /** Each checks the grants, whether or not the manifest declares its kind. */
 export interface HostIo {
-  readonly fs: FileReader & FileWriter;
+  readonly fs: FileReader & Required<FileWriter>;
   readonly spawn: Spawn;
   readonly shell: Shell;
   readonly http: Http;
@@ -44,6 +44,8 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: 
       removeDirectory: guard(fs.removeDirectory),
       rename: guard(fs.rename),
       chmod: guard(fs.chmod),
+      chown: guard(fs.chown),
+      removeExisting: guard(fs.removeExisting),
     },
     spawn: guard(spawn),
     shell: guard(shell),

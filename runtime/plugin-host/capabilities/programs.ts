@@ -3,12 +3,20 @@
 import assert from "node:assert/strict";
 import { constants } from "node:os";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
-import { AgentError, type ProgramOptions, type Shell, type Spawn, type Subprocess } from "../../../sdk/mod.ts";
+import {
+  AgentError,
+  type ProgramOptions,
+  type Shell,
+  type ShellOptions,
+  type Spawn,
+  type Subprocess,
+} from "../../../sdk/mod.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
+import { findProgram } from "../../os/programs/find-program.ts";
 import { lostError, startChild, terminateGroup } from "../../os/programs/run.ts";
-import { startWith } from "../../os/programs/user.ts";
+import { type ProgramStart, startWith } from "../../os/programs/user.ts";
 import type { CallScope } from "./call-scope.ts";
 import { checkPath } from "./files/paths.ts";
 import type { PathGrants } from "./grants.ts";
@@ -86,18 +94,37 @@ function watch(
   };
 }
 
+/** With the node's environment, or with that of the options alone. The program is looked up in the node's PATH either way. */
+async function commandLine(
+  { childEnvironment }: ProgramDeps,
+  program: string,
+  args: readonly string[],
+  options: ShellOptions,
+): Promise<ProgramStart & { readonly found?: string }> {
+  const { directory = "/", env, inheritEnv = true } = options;
+  const inherited = (variables = {}) => environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...env });
+  if (inheritEnv) return startWith(options, { program, args }, inherited);
+
+  const { PATH = "" } = inherited();
+  const found = await findProgram({ program, directory, path: PATH });
+  // The usual start explains what is missing.
+  if (found === undefined) return startWith(options, { program, args }, inherited);
+
+  // Without PATH, bash looks for programs in its working directory, where the plugin may be allowed to write.
+  const kept = directory === "/" ? {} : { PATH };
+  return { found, ...startWith(options, { program: found, args }, () => ({ ...kept, ...env, ...childEnvironment })) };
+}
+
 async function start(
   parts: ProgramDeps,
   scope: CallScope,
   program: string,
   args: readonly string[],
-  options: ProgramOptions,
+  options: ShellOptions,
 ): Promise<Subprocess> {
   await checkProgramOptions(parts, options);
   const { directory = "/" } = options;
-  const started = startWith(options, { program, args }, (variables) =>
-    environmentFor(parts.childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
-  );
+  const { found = program, ...started } = await commandLine(parts, program, args, options);
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];
   let child: Child | undefined;
   const close = (reason: unknown): void => {
@@ -110,7 +137,7 @@ async function start(
   const { lifetime } = scope;
   try {
     const context = { signal: lifetime.signal, forResource: parts.forResource };
-    child = await startChild(program, { role: "program", ...started, directory, hasInput: true }, context);
+    child = await startChild(found, { role: "program", ...started, directory, hasInput: true }, context);
   } catch (error) {
     release();
     throw error;

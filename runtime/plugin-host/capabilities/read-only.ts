@@ -1,6 +1,7 @@
 // Restricts a `ctx` for `preflight`: it refuses every change that the host itself would make. What a program or a server does on request is the agent's duty.
 
 import { AgentError } from "../../../sdk/errors.ts";
+import type { FileWriter } from "../../../sdk/mod.ts";
 import type { HostContext } from "./context.ts";
 
 function refused(capability: string): () => Promise<never> {
@@ -11,7 +12,7 @@ function refused(capability: string): () => Promise<never> {
 export function readOnlyContext(context: HostContext): HostContext {
   const { state, daemon, attributes, record, processes, schedule, promotionScore } = context;
   const write = refused("ctx.fs to write");
-  const writers = {
+  const writers: Required<FileWriter> = {
     writeText: write,
     writeBytes: write,
     remove: write,
@@ -19,6 +20,8 @@ export function readOnlyContext(context: HostContext): HostContext {
     removeDirectory: write,
     rename: write,
     chmod: write,
+    chown: write,
+    removeExisting: write,
   };
   const [control, set] = [refused("ctx.daemon to start, signal or stop"), refused("ctx.attributes to write")];
 

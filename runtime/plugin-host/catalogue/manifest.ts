@@ -25,6 +25,7 @@ export interface Manifest extends AgentTraits {
   readonly permissions: Permissions;
   /** The requested permissions, if the operator withheld some. `permissions` are the granted ones. */
   readonly asked?: Permissions;
+  readonly strict?: true;
   readonly timeouts: Readonly<Record<string, string>>;
   /** Of the plugin's process, all instances together. */
   readonly memoryLimitMiB: number;
@@ -226,6 +227,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
       name: String(spec["name"]),
       summary: oneLine(String(spec["summary"]), 200),
       ...contract,
+      ...(spec["strict"] === true ? { strict: true } : {}),
       timeouts: readTimeouts(spec["timeouts"]),
       memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
       functions: [...functions].sort(),

@@ -119,6 +119,8 @@ export class Resolver {
     // A closed bundle has static imports only.
     if (kind === "require-call" || (kind === "dynamic-import" && found.is === "pure"))
       return provided(`required/${name}`);
+    if (name === "os" && (namespace === PROVIDED || isDependency(this.#shown(importer))))
+      return provided("standard/library-os.ts");
     if (found.is === "layer") return provided(`standard/${found.file}`);
     return { path: `node:${name}`, external: true, sideEffects: false };
   }

@@ -4,6 +4,8 @@ import type { Static, TObject } from "typebox";
 import * as Type from "typebox";
 import { Compile, type Validator } from "typebox/compile";
 import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
+import { isRecord } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
 import type { HostContext } from "../capabilities/context.ts";
 
 /** A call's UDP sockets, by the guest's numbers. */
@@ -35,6 +37,10 @@ export function fromBase64(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, "base64"));
 }
 
+function invalidCall(text: string): AgentError {
+  return new AgentError("generic", text, { systemCode: "EINVAL" });
+}
+
 /** The schema's properties name the arguments, in order. */
 export function method<Schema extends TObject>(
   name: string,
@@ -45,7 +51,17 @@ export function method<Schema extends TObject>(
   // Compiled at the first call: all methods together would be a tenth of a node's start.
   let check: Validator<Record<never, never>, Schema> | undefined;
   const names = Object.keys(schema.properties);
+  const warned = new Set<string>();
   const response: HostMethod["answer"] = async (context, args, sockets) => {
+    // Only objects count: `paths.map(ctx.fs.remove)` passes an index and a list.
+    const stray = args.slice(names.length).flatMap((one) => (isRecord(one) ? Object.keys(one) : []));
+    if (stray.length > 0) {
+      const text = `ctx.${name} takes no options, but got ${oneLine(stray.join(", "), 200)}.`;
+      if (context.isStrict === true) throw invalidCall(text);
+      if (!warned.has(context.resource)) context.log.warn(`${text} They are ignored.`);
+      warned.add(context.resource);
+    }
+
     const given: Record<string, unknown> = {};
     for (const [index, argument] of args.slice(0, names.length).entries()) {
       // JSON turns undefined into null in arrays.
@@ -54,13 +70,14 @@ export function method<Schema extends TObject>(
 
     check ??= Compile(schema);
     if (check.Check(given)) return await perform(context, given, sockets);
-    const [error] = check.Errors(given);
-    const where = `${error?.instancePath.slice(1).replaceAll("/", ".") ?? ""}`;
-    throw new AgentError(
-      "generic",
-      `ctx.${name}: ${where === "" ? "its arguments" : where} ${error?.message ?? "do not fit"}.`,
-      { systemCode: "EINVAL" },
-    );
+    const errors = check.Errors(given);
+    const error = errors.find(({ keyword }) => keyword === "additionalProperties") ?? errors[0];
+    const where = error?.instancePath.slice(1).replaceAll("/", ".") || "its arguments";
+    const problem =
+      error?.keyword === "additionalProperties"
+        ? `has the unknown member ${oneLine(error.params.additionalProperties.join(", "), 200)}`
+        : (error?.message ?? "do not fit");
+    throw invalidCall(`ctx.${name}: ${where} ${problem}.`);
   };
   return { name, answer: response, trace };
 }

@@ -2,6 +2,7 @@
 
 import * as Type from "typebox";
 import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
+import { isRecord } from "../../kernel/objects.ts";
 import { FILE_LIMIT_BYTES, tooLarge } from "../capabilities/files/files.ts";
 import { type Handle, Handles } from "./handles.ts";
 import { env, fromBase64, type HostMethod, method, strict, type Trace, tlsOptions, toBase64 } from "./host-method.ts";
@@ -11,26 +12,44 @@ const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, String: Tex
 const id = Integer({ minimum: 1 });
 const path = Text();
 const tls = Optional(tlsOptions);
-const programOptions = { env, directory: Optional(Text()), user: Optional(Text()) };
+const programOptions = { env, inheritEnv: Optional(Flag()), directory: Optional(Text()), user: Optional(Text()) };
 const spawnOptions = Form({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) }, strict);
 const timeoutMs = Optional(Integer({ minimum: 1, maximum: 2_147_483_647 }));
+const route = { localAddress: Optional(Text({ maxLength: 255 })), family: Optional(Type.Enum([4, 6])) };
 const peer = Form(
-  { host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls, timeoutMs },
+  { host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls, timeoutMs, ...route },
   strict,
 );
 const local = Form({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) }, strict);
 const writeOptions = Optional(
   Form(
-    { mode: Optional(Integer()), append: Optional(Flag()), exclusive: Optional(Flag()), preserve: Optional(Flag()) },
+    {
+      mode: Optional(Integer()),
+      append: Optional(Flag()),
+      exclusive: Optional(Flag()),
+      preserve: Optional(Flag()),
+      flush: Optional(Flag()),
+    },
     strict,
   ),
 );
 const headers = Optional(List(Type.Tuple([Text(), Text()])));
-const httpOptions = Form({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()) }, strict);
+const httpOptions = Form({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()), ...route }, strict);
+/** A name, or a number other than the one with which chown(2) changes nothing. */
+const account = Optional(Type.Union([Text({ maxLength: 255 }), Integer({ minimum: 0, maximum: 2 ** 32 - 2 })]));
 
 function size(base64: unknown): string | undefined {
   return typeof base64 === "string" ? `${Buffer.byteLength(base64, "base64")} bytes` : undefined;
 }
+
+/** Keeps the lines of the trace short. */
+const WITHOUT_DETAILS: Trace = {
+  result(result) {
+    if (!isRecord(result)) return result;
+    const { details: _, ...rest } = result;
+    return rest;
+  },
+};
 
 /** The author did not write the handles, which come first. */
 const OPENS: Trace = { args: (args) => args.slice(1) };
@@ -69,6 +88,7 @@ const FILE_METHODS: readonly HostMethod[] = [
     "fs.stat",
     Form({ path, options: Optional(Form({ followLinks: Optional(Flag()) }, strict)) }),
     ({ io }, { path, options }) => io().fs.stat(path, options),
+    WITHOUT_DETAILS,
   ),
   method("fs.writeText", Form({ path, text: Text(), options: writeOptions }), ({ io }, { path, text, options }) =>
     io().fs.writeText(path, text, options),
@@ -109,6 +129,14 @@ const FILE_METHODS: readonly HostMethod[] = [
   method("fs.removeDirectory", Form({ path }), ({ io }, { path }) => io().fs.removeDirectory(path)),
   method("fs.rename", Form({ from: path, to: path }), ({ io }, { from, to }) => io().fs.rename(from, to)),
   method("fs.chmod", Form({ path, mode: Integer() }), ({ io }, { path, mode }) => io().fs.chmod(path, mode)),
+  method(
+    "fs.chown",
+    Form({ path, owner: Form({ user: account, group: account }, strict) }),
+    ({ io }, { path, owner }) => io().fs.chown(path, owner),
+  ),
+  method("fs.removeExisting", Form({ path, type: Type.Enum(["file", "directory"]) }), ({ io }, { path, type }) =>
+    io().fs.removeExisting(path, type),
+  ),
 ];
 
 const PROGRAM_METHODS: readonly HostMethod[] = [
@@ -197,13 +225,17 @@ const NETWORK_METHODS: readonly HostMethod[] = [
         const content = body === undefined ? {} : { body: body === true ? input : fromBase64(body) };
         const response = await io().http.request(url, { ...options, ...content, signal: closing.signal });
         handle.output = response;
-        return { status: response.status, statusText: response.statusText, headers: response.headers };
+        const { status, statusText, headers, details } = response;
+        return { status, statusText, headers, details };
       } catch (error) {
         await handles.close(id);
         throw error;
       }
     },
-    { args: ([, url, options, body]) => [url, options, body === true ? "a streamed body" : size(body)] },
+    {
+      ...WITHOUT_DETAILS,
+      args: ([, url, options, body]) => [url, options, body === true ? "a streamed body" : size(body)],
+    },
   ),
 ];
 

@@ -1,32 +1,47 @@
-// `node:os`: fixed values that reveal nothing of the machine.
+// `node:os`: what holds for every plugin. Facts of the machine throw, because an invented one would mislead a monitor.
 
 import { findCall } from "../call.ts";
 import { unavailable } from "../errors.ts";
+import { ERRORS, SIGNALS } from "../linux-numbers.ts";
+import { reportUnsupported } from "../options.ts";
 import process from "./process.ts";
+
+const MACHINES: Readonly<Record<string, string>> = { x64: "x86_64", arm64: "aarch64" };
 
 export const EOL = "\n";
 export const devNull = "/dev/null";
-/** The numbers that are the same on every Linux. */
-export const constants = {
-  signals: { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGABRT: 6, SIGKILL: 9, SIGPIPE: 13, SIGALRM: 14, SIGTERM: 15 },
-  errno: {},
-};
+export const constants = { signals: SIGNALS, errno: ERRORS };
 export const platform = (): string => process.platform;
 export const arch = (): string => process.arch;
-export const machine = (): string => "unknown";
+export const machine = (): string => MACHINES[process.arch] ?? process.arch;
 export const type = (): string => "Linux";
-export const release = (): string => "0.0.0";
-export const version = (): string => "";
 export const endianness = (): string => "LE";
 export const homedir = (): string => "/nonexistent";
 export const tmpdir = (): string => "/tmp";
 /** The name of the cluster node, during a call. */
 export const hostname = (): string => findCall()?.context.node ?? "localhost";
-export const userInfo = () => ({ username: "nobody", uid: 65_534, gid: 65_534, homedir: homedir(), shell: null });
-export const availableParallelism = (): number => 1;
-export const cpus = (): never[] => [];
 
-// An invented measurement would mislead a monitor.
+/** What libraries get, and plugins that are not strict. */
+export const PLACEHOLDERS = {
+  release: (): string => "0.0.0",
+  version: (): string => "",
+  userInfo: () => ({ username: "nobody", uid: 65_534, gid: 65_534, homedir: homedir(), shell: null }),
+  availableParallelism: (): number => 1,
+  cpus: (): never[] => [],
+};
+
+function unknown(name: keyof typeof PLACEHOLDERS, instead: string): () => unknown {
+  return () => {
+    reportUnsupported(`os.${name}`, instead);
+    return PLACEHOLDERS[name]();
+  };
+}
+
+export const release = unknown("release", "Read /proc/sys/kernel/osrelease.");
+export const version = unknown("version", "Read /proc/sys/kernel/version.");
+export const userInfo = unknown("userInfo", "Run `id`.");
+export const availableParallelism = unknown("availableParallelism", "Run `nproc`.");
+export const cpus = unknown("cpus", "Read /proc/cpuinfo.");
 export const networkInterfaces = unavailable("os.networkInterfaces", "Run `ip -json address`.");
 export const loadavg = unavailable("os.loadavg", "Read /proc/loadavg.");
 export const uptime = unavailable("os.uptime", "Read /proc/uptime.");

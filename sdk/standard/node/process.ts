@@ -2,6 +2,8 @@
 
 import { EventEmitter } from "node:events";
 import { unavailable } from "../errors.ts";
+import { reportUnsupported } from "../options.ts";
+import { realGlobal } from "../real-global.ts";
 import { inCall, queueMicrotask } from "./timers.ts";
 
 const NANOSECONDS_PER_MS = 1_000_000;
@@ -31,7 +33,7 @@ function logStream(fd: number, level: "log" | "error") {
   return Object.assign(new EventEmitter(), { fd, isTTY: false, writable: true, write, end: () => undefined });
 }
 
-/** Empty: settings reach a plugin as parameters. */
+/** Settings reach a plugin as parameters. In the `env` of a program, this one variable stands for the node's environment. */
 export const env: Record<string, string | undefined> = { NODE_ENV: "production" };
 export const argv: string[] = [];
 export const execArgv: string[] = [];
@@ -39,7 +41,7 @@ export const execPath = "";
 export const title = "systole-plugin";
 export const pid = 1;
 export const platform = "linux";
-export const arch = "x64";
+export const arch: string = realGlobal.process?.arch ?? "x64";
 /** The oldest Node.js that Systole supports: libraries choose their code by it. */
 export const version = "v20.20.0";
 export const versions = { node: version.slice(1) };
@@ -48,12 +50,16 @@ export const features = {};
 export const stdout = logStream(1, "log");
 export const stderr = logStream(2, "error");
 export const cwd = (): string => "/";
-export const umask = (): number => 0o077;
 export const uptime = (): number => performance.now() / 1_000;
 export const emitWarning = (warning: unknown): void => console.debug(String(warning));
 export const exit = unavailable("process.exit", "Return from the function, or throw an AgentError.");
 export const kill = unavailable("process.kill", "Use ctx.daemon or ctx.processes.");
 export const chdir = unavailable("process.chdir", "Use absolute paths, or the option cwd of a command.");
+
+export function umask(mask?: unknown): number {
+  if (mask !== undefined) reportUnsupported("Setting process.umask", "Give each new file its mode.");
+  return 0o077;
+}
 
 export function nextTick(callback: (...args: never[]) => unknown, ...args: unknown[]): void {
   queueMicrotask(inCall(callback, args));

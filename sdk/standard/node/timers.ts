@@ -1,6 +1,7 @@
 // `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that call.
 
 import { findCall } from "../call.ts";
+import { abortError } from "../errors.ts";
 import { realGlobal } from "../real-global.ts";
 
 type Callback = (...args: never[]) => unknown;
@@ -117,12 +118,37 @@ export function queueMicrotask(callback: Callback): void {
   realGlobal.queueMicrotask(inCall(callback));
 }
 
+export interface TimerOptions {
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Resolves with `value` after the delay. Rejects when one of the signals fires. */
+export function delay<Value>(delayMs: number, value: Value, ...given: (AbortSignal | undefined)[]): Promise<Value> {
+  const signals = given.filter((signal) => signal !== undefined);
+  return new Promise((resolve, reject) => {
+    const finish = (): void => {
+      timer.close();
+      for (const signal of signals) signal.removeEventListener("abort", finish);
+      const aborted = signals.find((signal) => signal.aborted);
+      if (aborted === undefined) resolve(value);
+      else reject(abortError(aborted));
+    };
+    const timer = setTimeout(finish, delayMs);
+    for (const signal of signals) signal.addEventListener("abort", finish);
+    if (signals.some((signal) => signal.aborted)) finish();
+  });
+}
+
+export async function nextTurn<Value>(value?: Value, { signal }: TimerOptions = {}): Promise<Value | undefined> {
+  await new Promise((resolve) => setImmediate(resolve));
+  if (signal?.aborted === true) throw abortError(signal);
+  return value;
+}
+
 const PROMISIFIED = Symbol.for("nodejs.util.promisify.custom");
 Object.assign(setTimeout, {
-  [PROMISIFIED]: (delayMs?: number, value?: unknown) => new Promise((resolve) => setTimeout(resolve, delayMs, value)),
+  [PROMISIFIED]: (delayMs = 1, value?: unknown, options?: TimerOptions) => delay(delayMs, value, options?.signal),
 });
-Object.assign(setImmediate, {
-  [PROMISIFIED]: (value?: unknown) => new Promise((resolve) => setImmediate(resolve, value)),
-});
+Object.assign(setImmediate, { [PROMISIFIED]: nextTurn });
 
 export default { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate };

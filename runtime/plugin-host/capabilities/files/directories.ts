@@ -16,6 +16,7 @@ import {
   holdPath,
   ifMissing,
   noDirectory,
+  throughLink,
   withHeldPath,
   withPinnedFile,
 } from "./paths.ts";
@@ -40,7 +41,11 @@ function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
   return grants.allows(mayLead ? { kind: "read", path, scope: "visible" } : { kind: "read", path });
 }
 
-export async function listDirectory(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
+export function listDirectory(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
+  return throughLink(grants, { kind: "read", path, scope: "content" }, (target) => listEntries(grants, target));
+}
+
+async function listEntries(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
   const list = async (directory: string, granted: string): Promise<DirectoryEntry[]> => {
     const all = await fileCall("list", directory, MAXIMUM_READ_ENTRIES);
     const entries: DirectoryEntry[] = [];
@@ -71,13 +76,13 @@ export async function statPath(
   followLinks: boolean,
 ): Promise<FileStatus | undefined> {
   const inspect = async ({ file, granted }: HeldPath): Promise<FileStatus | undefined> => {
-    const status = await fileCall("lstat", file);
+    const status = await fileCall("describe", file);
     // The target of a link that the grant does not name needs its own grant.
     if (followLinks && status.type === "symlink")
       return await statPath(grants, await fileCall("realpath", file), false);
-    const { type, size: sizeBytes, mode, uid, gid, mtimeMs: modifiedAtMs } = status;
+    const { type, size: sizeBytes, mode, uid, gid, mtimeMs: modifiedAtMs, details } = status;
     if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
-    return { type, sizeBytes, mode, uid, gid, modifiedAtMs };
+    return { type, sizeBytes, mode, uid, gid, modifiedAtMs, details };
   };
   return await withHeldPath(
     await holdPath(grants, { kind: "read", path, scope: "visible" }, followLinks),

@@ -110,3 +110,12 @@ export async function appendFile(held: HeldPath, path: string, bytes: Uint8Array
     await writeInPlace(held, path, bytes, constants.O_APPEND);
   }
 }
+
+/** Writes the file and its directory entry to the disk. */
+export async function flushFile(held: HeldPath, path: string): Promise<void> {
+  await withPinnedFile(held, async (name, status) => {
+    checkRegular(status, path);
+    await fileCall("flush", name);
+  });
+  await fileCall("flush", held.directory);
+}

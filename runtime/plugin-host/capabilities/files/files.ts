@@ -3,14 +3,14 @@
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { normalizePath } from "../../../../sdk/grants/normalize.ts";
-import type { FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
+import type { FileOwner, FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { fileCall, readOwnFile } from "../../../os/files/resource-files.ts";
+import { findAccount, findGroupId } from "../../../os/programs/user.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
-import { appendFile, checkReplaceable, overwriteFile, replaceFile } from "./file-writes.ts";
-import { followTrustedLinks } from "./links.ts";
+import { appendFile, checkReplaceable, flushFile, overwriteFile, replaceFile } from "./file-writes.ts";
 import {
   checkChangeable,
   checkRegular,
@@ -18,12 +18,16 @@ import {
   type HeldPath,
   holdPath,
   ifMissing,
+  linkTarget,
   noDirectory,
+  throughLink,
   withHeldPath,
   withPinnedFile,
 } from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
+/** For chown(2). */
+const UNCHANGED_ID = -1;
 
 /**
  * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would cost four times the CPU time.
@@ -54,17 +58,17 @@ async function readHeld({ file }: HeldPath, path: string): Promise<Buffer | unde
 }
 
 async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
-  const read = async (whole: boolean): Promise<Buffer | undefined> =>
+  const read = async (target: string, whole: boolean): Promise<Buffer | undefined> =>
     withHeldPath(
-      await holdPath(grants, { kind: "read", path }, whole),
+      await holdPath(grants, { kind: "read", path: target }, whole),
       (held) => readHeld(held, path),
       () => undefined,
     );
   try {
-    return readInMemoryFile(grants, path) ?? (await read(false));
+    return readInMemoryFile(grants, path) ?? (await read(path, false));
   } catch (error) {
     if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
-    return await read(true);
+    return await throughLink(grants, { kind: "read", path }, (target) => read(target, true));
   }
 }
 
@@ -85,14 +89,6 @@ async function withWritablePath(
   }
 }
 
-/** The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is matched. */
-async function linkTarget(grants: PathGrants, held: HeldPath): Promise<string> {
-  const target = await followTrustedLinks(held.real);
-  const written = grants.literalPrefix({ kind: "write", path: held.granted });
-  const base = await followTrustedLinks(written);
-  return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
-}
-
 /** Like `withWritablePath`, but also follows a trusted final link if its target is granted. */
 async function writeThroughLink(
   grants: PathGrants,
@@ -110,8 +106,9 @@ async function writeThroughLink(
     );
   };
   await withWritablePath(grants, "write", path, true, async (held) => {
-    if (await isLink(held)) await withWritablePath(grants, "write", await linkTarget(grants, held), true, writeTarget);
-    else await write(held);
+    if (!(await isLink(held))) return await write(held);
+    const target = await linkTarget(grants, { kind: "write", path }, held);
+    await withWritablePath(grants, "write", target, true, writeTarget);
   });
 }
 
@@ -128,6 +125,7 @@ async function writeFile(
     else if (options.append === true) await appendFile(held, path, bytes, mode);
     else if (options.preserve === true) await overwriteFile(held, path, bytes, mode);
     else await replaceFile(held, path, bytes, mode);
+    if (options.flush === true) await flushFile(held, path);
   };
   if (options.preserve === true && options.exclusive !== true) await writeThroughLink(grants, path, write);
   else await withWritablePath(grants, "write", path, true, write);
@@ -163,20 +161,46 @@ async function renameFile(grants: PathGrants, from: string, to: string): Promise
   );
 }
 
-async function changeMode(grants: PathGrants, path: string, mode: number): Promise<void> {
-  checkMode(mode, path);
-  await withWritablePath(grants, "change the mode of", path, true, (held) =>
+/** The mode and the owner both decide who has access, so the same rules hold for them. */
+async function changeAccess(
+  grants: PathGrants,
+  action: string,
+  path: string,
+  change: (name: string) => Promise<void>,
+): Promise<void> {
+  const changeHeld = (held: HeldPath): Promise<void> =>
     withPinnedFile(held, async (name, status) => {
-      // The mode of a directory decides who can replace what is in it.
+      // Whoever has access to a directory can replace what is in it.
       if (status.type === "directory") grants.check({ kind: "write", path: held.granted, scope: "tree" });
       else checkRegular(status, path);
       checkChangeable(status, path);
-      await fileCall("chmod", name, mode);
-    }),
+      await change(name);
+    });
+  await throughLink(grants, { kind: "write", path }, (target) =>
+    withWritablePath(grants, action, target, true, changeHeld),
   );
 }
 
-export function grantedFiles(grants: PathGrants): FileReader & FileWriter {
+async function changeMode(grants: PathGrants, path: string, mode: number): Promise<void> {
+  checkMode(mode, path);
+  await changeAccess(grants, "change the mode of", path, (name) => fileCall("chmod", name, mode));
+}
+
+async function changeOwner(grants: PathGrants, path: string, { user, group }: FileOwner): Promise<void> {
+  const unknown = (what: string): never => {
+    throw new AgentError("not-installed", `This node has no ${what}, so the owner of ${path} was not changed.`, {
+      systemCode: "EINVAL",
+    });
+  };
+
+  await changeAccess(grants, "change the owner of", path, (name) => {
+    const uid = typeof user === "string" ? (findAccount(user)?.uid ?? unknown(`user ${JSON.stringify(user)}`)) : user;
+    const gid = typeof group === "string" ? (findGroupId(group) ?? unknown(`group ${JSON.stringify(group)}`)) : group;
+    return fileCall("chown", name, uid ?? UNCHANGED_ID, gid ?? UNCHANGED_ID);
+  });
+}
+
+export function grantedFiles(grants: PathGrants): FileReader & Required<FileWriter> {
   return {
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),
     async readBytes(path) {
@@ -193,5 +217,10 @@ export function grantedFiles(grants: PathGrants): FileReader & FileWriter {
     removeDirectory: (path) => removeDirectory(grants, path),
     rename: (from, to) => renameFile(grants, from, to),
     chmod: (path, mode) => changeMode(grants, path, mode),
+    chown: (path, owner) => changeOwner(grants, path, owner),
+    removeExisting: (path, type) =>
+      withWritablePath(grants, "remove", path, false, ({ file }) =>
+        fileCall(type === "file" ? "unlink" : "rmdir", file),
+      ),
   };
 }

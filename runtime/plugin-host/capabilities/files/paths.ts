@@ -142,6 +142,34 @@ export async function withHeldPath<Result>(
   }
 }
 
+/** The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is matched. */
+export async function linkTarget(grants: PathGrants, request: PathRequest, held: HeldPath): Promise<string> {
+  const target = await followTrustedLinks(held.real);
+  const written = grants.literalPrefix({ ...request, path: held.granted });
+  const base = await followTrustedLinks(written);
+  return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
+}
+
+/** Repeats an operation that has met a final link, on the link's target. `perform` checks that path against the grants like any other. */
+export async function throughLink<Result>(
+  grants: PathGrants,
+  request: PathRequest,
+  perform: (path: string) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await perform(request.path);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
+    const held = await holdPath(grants, request, true);
+    const target = await withHeldPath(
+      held,
+      (link) => linkTarget(grants, request, link),
+      () => request.path,
+    );
+    return await perform(target);
+  }
+}
+
 /** Checks a path that other code will open, as written and as resolved. Returns the resolved path. */
 export async function checkPath(grants: PathGrants, kind: "read" | "write", path: string): Promise<string> {
   return await withHeldPath(

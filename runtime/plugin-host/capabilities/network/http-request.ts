@@ -6,7 +6,14 @@
 import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
 import type { Socket } from "node:net";
 import { httpRequests, httpUrl } from "../../../../sdk/grants/requests.ts";
-import { AgentError, type HeaderPairs, type HttpRequestOptions, type HttpResponse } from "../../../../sdk/mod.ts";
+import {
+  AgentError,
+  type HeaderPairs,
+  type HttpDetails,
+  type HttpRequestOptions,
+  type HttpResponse,
+} from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { PathGrants } from "../grants.ts";
 import { StreamReader } from "../stream-reader.ts";
@@ -47,13 +54,13 @@ function requestHead(url: URL, { method: written = "GET", headers = [], body }: 
 async function connectTo(
   grants: PathGrants,
   url: URL,
-  { socketPath, tls = {} }: HttpRequestOptions,
+  { socketPath, tls = {}, localAddress, family }: HttpRequestOptions,
   signal: AbortSignal,
 ): Promise<Socket> {
   const isSecure = url.protocol === "https:";
   const port = url.port === "" ? (isSecure ? 443 : 80) : Number(url.port);
   const socket = await (socketPath === undefined
-    ? dialTcp(grantsForUrl(grants, url), url.hostname, port, signal)
+    ? dialTcp(grantsForUrl(grants, url), { host: url.hostname, port, ...given({ localAddress, family }) }, signal)
     : dialUnix(grants, socketPath, signal));
   return isSecure ? await handshake(socket, url.hostname, { ...tls, alpn: ["http/1.1"] }, signal) : socket;
 }
@@ -88,6 +95,21 @@ function headerPairs({ rawHeaders }: IncomingMessage): HeaderPairs {
   return rawHeaders.flatMap((name, at) =>
     at % 2 === 0 ? [[name.toLowerCase(), rawHeaders[at + 1] ?? ""] as const] : [],
   );
+}
+
+function detailsOf({ httpVersion, rawHeaders, socket }: IncomingMessage): HttpDetails {
+  const endpoint = (address?: string, port?: number) => (address && port ? { address, port } : undefined);
+  return {
+    version: httpVersion,
+    headerNames: rawHeaders.filter((_, at) => at % 2 === 0),
+    local: endpoint(socket.localAddress, socket.localPort),
+    remote: endpoint(socket.remoteAddress, socket.remotePort),
+  };
+}
+
+function responseHead(response: IncomingMessage): Omit<HttpResponse, "read" | "close"> {
+  const { statusCode: status = 0, statusMessage: statusText = "" } = response;
+  return { status, statusText, headers: headerPairs(response), details: detailsOf(response) };
 }
 
 function exchange(
@@ -125,8 +147,7 @@ function exchange(
       incoming = response;
       reader.attach(response, (error) => networkFailure(peer, error, "broke off its response"));
       response.once("close", disconnect);
-      const [status, statusText] = [response.statusCode ?? 0, response.statusMessage ?? ""];
-      resolve({ status, statusText, headers: headerPairs(response), read: reader.read, close: async () => abort() });
+      resolve({ ...responseHead(response), read: reader.read, close: async () => abort() });
     };
     const fail = (error: unknown): void => {
       if (!closing.signal.aborted) abort(networkFailure(peer, error));

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
-import { AgentError, type TlsOptions } from "../../../../sdk/mod.ts";
+import { AgentError, type TcpPeer, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { connectForeign, isForeignSocket } from "../../../os/files/unix-socket.ts";
 import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/paths.ts";
@@ -32,11 +32,17 @@ async function dial(target: NetConnectOpts, signal: AbortSignal): Promise<Socket
 }
 
 /** Connects to a host that is granted as it is written, trying its addresses in turn. Rejects with the system's error, or a denial. */
-export async function dialTcp(grants: Grants, host: string, port: number, signal: AbortSignal): Promise<Socket> {
+export async function dialTcp(
+  grants: Grants,
+  { host, port, localAddress, family }: TcpPeer,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const found = await resolveGranted(host, port, grants);
+
   let failure: unknown;
-  for (const { address } of await resolveGranted(host, port, grants)) {
+  for (const { address } of found.filter((one) => one.family === (family ?? one.family))) {
     try {
-      return await dial({ host: address, port, noDelay: true }, signal);
+      return await dial({ host: address, port, noDelay: true, ...given({ localAddress }) }, signal);
     } catch (error) {
       failure ??= error;
     }

@@ -79,10 +79,11 @@ async function listen(scope: CallScope, host: string, port: number): Promise<Lis
 
 export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpServer {
   return {
-    async connect({ host, port, tls, timeoutMs }) {
+    async connect(peer) {
+      const { host, port, tls, timeoutMs } = peer;
       grants.check({ kind: "net", address: host, port, protocol: "tcp" });
       const connection = new HostConnection(scope, "connections", { name: `${host}:${port}`, host });
-      return await connection.open((signal) => dialTcp(grants, host, port, signal), tls, timeoutMs);
+      return await connection.open((signal) => dialTcp(grants, peer, signal), tls, timeoutMs);
     },
     async listen({ address, port }) {
       grants.check({ kind: "listen", address, port });

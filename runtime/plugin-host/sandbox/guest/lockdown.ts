@@ -68,7 +68,8 @@ async function importModulesOf(source: string): Promise<object> {
   const { default: real } = await import("node:process");
   // These listeners print through globals that are about to be removed.
   real.removeAllListeners("warning");
-  return { process: { nextTick: real.nextTick, emitWarning: () => undefined, env: {}, platform: "linux" } };
+  const { nextTick, arch } = real;
+  return { process: { nextTick, emitWarning: () => undefined, env: {}, platform: "linux", arch } };
 }
 
 /** Call it before the module `source` is loaded. */

@@ -33,8 +33,8 @@ function closer(callHost: BindMethod, id: number): () => Promise<void> {
 export function filesOf(callHost: BindMethod) {
   return {
     readText: callHost("fs.readText"),
-    async readBytes(path: unknown) {
-      const bytes = await callHost("fs.readBytes")(path);
+    async readBytes(...args: unknown[]) {
+      const bytes = await callHost("fs.readBytes")(...args);
       return bytes === undefined ? undefined : fromBase64(bytes);
     },
     list: callHost("fs.list"),
@@ -53,6 +53,8 @@ export function filesOf(callHost: BindMethod) {
     removeDirectory: callHost("fs.removeDirectory"),
     rename: callHost("fs.rename"),
     chmod: callHost("fs.chmod"),
+    chown: callHost("fs.chown"),
+    removeExisting: callHost("fs.removeExisting"),
   };
 }
 

@@ -83,7 +83,7 @@ export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
 
 /** The capabilities that a node refuses in a preflight. */
 const CHANGES =
-  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.kill|schedule\.recheck|promotionScore)/;
+  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.kill|schedule\.recheck|promotionScore)/;
 
 export const PREFLIGHT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "preflight-changes-nothing"({ enter }) {

@@ -113,8 +113,10 @@ test("a listing shows only what may be read, or leads to it", LIMIT, async () =>
 const guards = plugin.add(async ({ fs, params: { directory } }, { outcome }) => {
   const [open, blind] = [`${directory}/open`, `${directory}/blind`];
   const append = (path: string) => fs.writeText(path, "more", { append: true });
+  const chown = async (path: string) => fs.chown?.(path, { user: 1234, group: 1234 });
   const attempts = {
     "list a link": () => fs.list(`${open}/to-directory`),
+    "read a link": () => fs.readText(`${open}/to-file`),
     "list behind a link": () => fs.list(`${open}/to-directory/empty`),
     "stat a link": () => fs.stat(`${open}/to-file`),
     "stat behind a link": () => fs.stat(`${open}/to-directory/secret`),
@@ -125,6 +127,14 @@ const guards = plugin.add(async ({ fs, params: { directory } }, { outcome }) => 
     "append to a FIFO": () => append(`${open}/fifo`),
     "replace a FIFO": () => fs.writeText(`${open}/fifo`, ""),
     "chmod a link": () => fs.chmod(`${open}/to-file`, 0o666),
+    "chown a link": () => chown(`${open}/to-file`),
+    "chown behind a link": () => chown(`${open}/to-directory/secret`),
+    "chown a hard link": () => chown(`${open}/hard`),
+    "chown setuid": () => chown(`${open}/setuid`),
+    "chown a FIFO": () => chown(`${open}/fifo`),
+    "chown a directory": () => chown(`${blind}/directory`),
+    "chown what is only readable": () => chown(`${directory}/some/a.conf`),
+    "remove an existing file behind a link": async () => fs.removeExisting?.(`${open}/to-directory/secret`, "file"),
     "chmod a hard link": () => fs.chmod(`${open}/hard`, 0o666),
     "chmod setuid": () => fs.chmod(`${open}/setuid`, 0o777),
     "chmod a FIFO": () => fs.chmod(`${open}/fifo`, 0o666),
@@ -152,7 +162,8 @@ const guards = plugin.add(async ({ fs, params: { directory } }, { outcome }) => 
 test("no operation reaches beyond its grant, through links, modes or special files", LIMIT, async () => {
   const { directory, at } = prepare();
   assert.deepEqual(await guards({ directory }), {
-    "list a link": "ELOOP",
+    "list a link": 'denied read: ["/closed/*"]',
+    "read a link": 'denied read: ["/closed/secret"]',
     "list behind a link": 'denied read: ["/closed/empty/*"]',
     "stat a link": 'denied read: ["/closed/secret"]',
     "stat behind a link": 'denied read: ["/closed/secret"]',
@@ -162,7 +173,15 @@ test("no operation reaches beyond its grant, through links, modes or special fil
     "append to setuid": "EPERM",
     "append to a FIFO": "EINVAL",
     "replace a FIFO": "EINVAL",
-    "chmod a link": "ELOOP",
+    "chmod a link": 'denied write: ["/closed/secret"]',
+    "chown a link": 'denied write: ["/closed/secret"]',
+    "chown behind a link": 'denied write: ["/closed/secret"]',
+    "chown a hard link": "EPERM",
+    "chown setuid": "EPERM",
+    "chown a FIFO": "EINVAL",
+    "chown a directory": 'denied write: ["/blind/directory/**"]',
+    "chown what is only readable": 'denied write: ["/some/a.conf"]',
+    "remove an existing file behind a link": 'denied write: ["/closed/secret"]',
     "chmod a hard link": "EPERM",
     "chmod setuid": "EPERM",
     "chmod a FIFO": "EINVAL",
@@ -231,6 +250,29 @@ test("preserve refuses the link of another user, and that user's file in a share
   chmodSync(at("open"), 0o1777);
   assert.deepEqual(await overwrite({ directory, input: ["to-plain", "plain"] }), ["ELOOP", "EACCES"]);
   assert.equal(readFileSync(at("open/to-plain"), "utf8"), "secret");
+});
+
+const useLink = plugin.add(async ({ fs, params: { directory } }, { outcome }) => {
+  const link = `${directory}/open/to-plain`;
+  const chown = async (owner: object) => fs.chown?.(link, owner);
+  return [
+    await outcome(fs.readText(link)),
+    await outcome(chown({ user: "daemon" })),
+    await outcome(chown({ group: 1234 })),
+    await outcome(chown({ user: "nobody-has-this-name" })),
+  ];
+});
+
+test("reading and chown follow a link of root within the grant, and none of another user", AS_ROOT, async () => {
+  const { directory, at } = prepare();
+  const owner = () => execFileSync("stat", ["-c", "%U %g", at("open/plain")], { encoding: "utf8" }).trim();
+  lchownSync(at("open/to-plain"), 1234, 1234);
+  assert.deepEqual(await useLink({ directory }), ["ELOOP", "ELOOP", "ELOOP", "ELOOP"]);
+  assert.equal(owner(), "root 0");
+
+  lchownSync(at("open/to-plain"), 0, 0);
+  assert.deepEqual(await useLink({ directory }), ["ok", "ok", "ok", "EINVAL"]);
+  assert.equal(owner(), "daemon 1234");
 });
 
 const replace = plugin.add(async ({ fs, params: { directory } }) => {
