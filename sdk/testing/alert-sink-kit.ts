@@ -10,10 +10,12 @@ import type {
   ResourceAlert,
 } from "../alert.ts";
 import type { Plugin } from "../plugin.ts";
+import { channelOf } from "./conformance/capability-call.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { Violation } from "./conformance/finding.ts";
 import { type CallOptions, Harness } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
+import type { FaultInjector } from "./conformance/recorded-context.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { SINK_RULES } from "./conformance/rules.ts";
@@ -106,6 +108,10 @@ function eachOf(alerts: ExampleAlerts): Alert[] {
   return Object.values<Alert>({ ...alerts });
 }
 
+/** Fails every HTTP request with a server error, and refuses all else. */
+const serverError: FaultInjector = (_at, request) =>
+  channelOf(request) === "http" ? { reply: { code: 500, text: "Internal Server Error" } } : "refuse";
+
 /** Runs the conformance scenarios of an alert sink and returns the report. */
 export async function conformAlertSink(
   sink: Plugin<"alert", AlertSinkSpec>,
@@ -152,6 +158,7 @@ export async function conformAlertSink(
           const nowhere = { world: createFakeWorld({ dead: true }) };
           await expectFailure("undelivered-is-no-success", "although nobody could be reached", alert, nowhere);
           await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
+          await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
         }),
     ],
     [

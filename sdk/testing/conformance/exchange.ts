@@ -14,6 +14,8 @@ export type Tampering =
   | { readonly rewrite: (reply: Reply) => Reply; readonly request?: (text: string) => string }
   /** Replies after this much virtual time, unless the plugin's own timeout comes first. */
   | { readonly delayMs: number }
+  /** Delivers a streamed reply in several reads. */
+  | "pieces"
   /** Never replies. Only the plugin's own timeout ends the wait. */
   | "hang";
 
@@ -84,6 +86,32 @@ function readerOf(content: () => Promise<Uint8Array>): ByteReader {
       return bytes.length === 0 ? undefined : bytes;
     },
   };
+}
+
+/** Cuts after the first byte, in the middle and before the last byte. */
+function piecesOf(bytes: Uint8Array): Uint8Array[] {
+  const cuts = [0, 1, Math.ceil(bytes.length / 2), Math.max(1, bytes.length - 1), bytes.length];
+  return cuts.slice(1).flatMap((end, at) => (end > (cuts[at] ?? 0) ? [bytes.slice(cuts[at], end)] : []));
+}
+
+/** Applies the fault "pieces" to each chunk that `isDivisible`. */
+function inPieces({ tampering }: Exchange, reader: ByteReader, isDivisible = (_chunk: Uint8Array) => true): ByteReader {
+  if (tampering !== "pieces") return reader;
+  const pending: Uint8Array[] = [];
+  return {
+    async read() {
+      if (pending.length > 0) return pending.shift();
+      const chunk = await reader.read();
+      if (chunk === undefined || chunk.length === 0 || !isDivisible(chunk)) return chunk;
+      pending.push(...piecesOf(chunk));
+      return pending.shift();
+    },
+  };
+}
+
+/** A script may reply with bare words, whose end no client could recognize on a connection. */
+function isFramed(chunk: Uint8Array): boolean {
+  return !/^[ -~]*\w$/.test(decode(chunk));
 }
 
 function statedTimeoutMs(call: CapabilityCall): number | undefined {
@@ -169,6 +197,7 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
     completion ??= complete().then((end) => ({ ...end, reply: deliver(exchange, end.reply) }));
     return completion;
   };
+  const stdout = readerOf(() => completed().then((end) => bytesOf(end.reply, end.stdout ?? new Uint8Array())));
   return {
     pid: real?.pid ?? 0,
     stdin: {
@@ -178,7 +207,7 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
       },
       end: async () => await real?.stdin.end(),
     },
-    stdout: readerOf(() => completed().then((end) => bytesOf(end.reply, end.stdout ?? new Uint8Array()))),
+    stdout: inPieces(exchange, stdout),
     stderr: readerOf(() => completed().then((end) => encode(end.reply.stderr ?? ""))),
     async wait(): Promise<ExitStatus> {
       const { reply, signal } = await completed();
@@ -228,19 +257,20 @@ async function request(exchange: Exchange): Promise<HttpResponse> {
   const { call } = exchange;
   await untilServed(exchange);
   const [url, options] = call.args;
-  const body = optionOf(call, "body");
-  const args = isIterable(body) ? [url, { ...Object(options), body: recorded(call, body) }] : call.args;
+  const upload = optionOf(call, "body");
+  const args = isIterable(upload) ? [url, { ...Object(options), body: recorded(call, upload) }] : call.args;
   const sent = substitute(exchange) === undefined ? await exchange.send(args) : undefined;
   const real = isResponse(sent) ? sent : undefined;
   const original = real === undefined ? new Uint8Array() : await readAll(real);
   await real?.close();
   const reply = deliver(exchange, substitute(exchange) ?? { code: real?.status ?? 200, text: decode(original) });
   const bytes = bytesOf(reply, original);
+  const body = readerOf(async () => bytes);
   return {
     status: reply.code,
     statusText: reply.code === real?.status ? real.statusText : "",
     headers: (real?.headers ?? []).filter(([name]) => name !== "content-length" || bytes === original),
-    ...readerOf(async () => bytes),
+    ...inPieces(exchange, body),
     close: async () => undefined,
   };
 }
@@ -283,7 +313,7 @@ async function connect(exchange: Exchange): Promise<unknown> {
       await real.close();
     },
   };
-  return { ...real, ...overrides };
+  return { ...real, ...overrides, ...inPieces(exchange, overrides, isFramed) };
 }
 
 /** Runs a spawned program to completion, as `run` does. Other results are already complete. */

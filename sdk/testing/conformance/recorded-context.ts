@@ -232,9 +232,8 @@ function isLibraryRead({ name, trace }: CapabilityCall): boolean {
 }
 
 function isTampering(fault: Fault): fault is Tampering {
-  return (
-    fault === "hang" || (typeof fault === "object" && ("reply" in fault || "rewrite" in fault || "delayMs" in fault))
-  );
+  if (typeof fault !== "object") return fault === "hang" || fault === "pieces";
+  return "reply" in fault || "rewrite" in fault || "delayMs" in fault;
 }
 
 /** Programs whose exit code 1 means "no" or "none". They fail with another code. */

@@ -2,7 +2,15 @@
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
-import { type Finding, formatFinding, NotChecked, type PluginFunction, type Rule, Violation } from "./finding.ts";
+import {
+  Advice,
+  type Finding,
+  formatFinding,
+  NotChecked,
+  type PluginFunction,
+  type Rule,
+  Violation,
+} from "./finding.ts";
 import { CALL_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
 
@@ -40,6 +48,9 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "stops-a-hung-service": ["stop-leaves-nothing", "ends-in-time"],
   "busy-is-not-failed": ["ends-in-time", "promote-works"],
   "lets-it-save": ["stop-leaves-nothing", "ends-in-time"],
+  "stop-needs-no-file": ["stop-leaves-nothing", "ends-in-time"],
+  "errors-are-not-stopped": ["unseen-is-not-stopped", "sees-what-is-left"],
+  "waits-for-its-daemon": ["ends-in-time"],
   "stops-no-other": ["stopped-at-first", "stop-leaves-nothing"],
   "matches-whole-names": ["stopped-at-first", "stops-no-other", "switches-off", "switches-no-other"],
   "probes-without-software": ["stopped-at-first"],
@@ -75,6 +86,10 @@ export async function runChecks(
     } catch (error) {
       if (error instanceof NotChecked) {
         advice.push(`${rule} was not fully checked. ${error.message}`);
+        continue;
+      }
+      if (error instanceof Advice) {
+        advice.push(error.message);
         continue;
       }
       const found = toViolation(error, rule, work);

@@ -143,6 +143,26 @@ export const AGENT_RULES = {
     law: "`stop` must not kill a service that is saving its data, while the stop's timeout allows.",
     why: "The data would be lost in a planned stop. Call `daemon.stop` without `graceMs`, or derive the limit from `remainingMs()`.",
   },
+  "ignores-warnings": {
+    law: "A warning on stderr must not change the result of a command that succeeds.",
+    why: "Programs begin to warn after an upgrade, and a healthy service would fail on every node. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
+  },
+  "reads-whole-replies": {
+    law: "A reply must be read to its end, in however many pieces it arrives.",
+    why: "Sockets and pipes split data at any byte, most often under load. Collect the chunks until the reply is complete.",
+  },
+  "errors-are-not-stopped": {
+    law: '`monitor` must not return "stopped" for a service that responds with an error, or whose daemon runs and does not listen.',
+    why: 'Its processes still exist and hold its data, while the service is started on another node. Return { failed: "why" }.',
+  },
+  "waits-for-its-daemon": {
+    law: "`start` must not expect a daemon to listen as soon as it is started.",
+    why: "`daemon.start` does not wait for readiness, so the start would fail on every real machine. Retry, with `pollUntil`.",
+  },
+  "stop-needs-no-file": {
+    law: "`stop` must work when a file of the service was removed or broken while it ran.",
+    why: "A bad deployment is a usual reason for a stop. If the stop fails, the node is fenced. Use a default, or keep what `stop` needs in `ctx.state`.",
+  },
   "stops-no-other": {
     law: "`stop` must leave other instances on the same machine running.",
     why: "Several resources can use one agent. Stopping or moving one of them would take the others down.",
@@ -245,6 +265,11 @@ export const DEVICE_RULES = {
     law: AGENT_RULES["ends-in-time"].law,
     why: "A call that times out confirms nothing, and the services of the lost node keep waiting.",
   },
+  "ignores-warnings": {
+    law: AGENT_RULES["ignores-warnings"].law,
+    why: "Programs begin to warn after an upgrade, and every fence would fail. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
+  },
+  "reads-whole-replies": AGENT_RULES["reads-whole-replies"],
   "switches-off": {
     law: "After `setPower` off, also repeated, the machine must be off.",
     why: "The services of a lost node wait until it is off.",

@@ -17,7 +17,7 @@ const SLOW_SHARE = 0.5;
 /** A save takes this share of the stop's timeout. The host kills a daemon at 80%. */
 const SAVE_SHARE = 0.75;
 /** An agent may wait for several monitors before it decides. */
-const MONITORS = 5;
+export const MONITORS = 5;
 const SIGKILL = /^-9$|^(-|--signal=)?(SIG)?KILL$/;
 
 const BUSY = {
@@ -27,7 +27,7 @@ const BUSY = {
 } as const;
 
 /** The requests of `monitor` that the service itself answers, by `keyOf`. */
-async function healthChecks(context: ScenarioContext, agent: AgentHarness): Promise<ReadonlySet<string>> {
+export async function healthChecks(context: ScenarioContext, agent: AgentHarness): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
   for (const request of (await agent.call("monitor")).call.requests) {
     const isCommand = channelOf(request) === "command";

@@ -34,7 +34,7 @@ const BASE_PROGRAMS = new Set(
   `[ awk bash blkid cat cut df env find findmnt getent grep head hostname id ip kill ls lsblk mount mountpoint pgrep pidof ps readlink realpath
    runuser sed sh ss stat su sudo sysctl systemctl tail test timeout tr uname wc which`.split(/\s+/),
 );
-const BASE_FILES = /^\/(proc|sys|dev)\/|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname|os-release|machine-id)$/;
+export const BASE_FILES = /^\/(proc|sys|dev)\/|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname|os-release|machine-id)$/;
 
 function withoutFiles(request: CapabilityCall): Fault {
   const isRead = /^fs\.(read|stat|list)/.test(request.name);

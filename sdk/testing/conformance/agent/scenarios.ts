@@ -3,9 +3,11 @@
 import { formatCall } from "../capability-call.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
+import { DEPLOYMENT_SCENARIOS } from "./deployment.ts";
 import { formatState } from "./harness.ts";
 import { HEALTH_SCENARIOS } from "./health.ts";
 import { PROBE_SCENARIOS, refusalsFor } from "./probes.ts";
+import { REPLY_SCENARIOS } from "./replies.ts";
 import { type AgentRule, OPERATIONS, operationsOf, prepareFor, type Scenario } from "./setup.ts";
 import { SIBLING_SCENARIOS } from "./siblings.ts";
 import { TIMEOUT_SCENARIOS } from "./timeouts.ts";
@@ -308,6 +310,8 @@ export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...PROBE_SCENARIOS,
   ...TIMEOUT_SCENARIOS,
   ...HEALTH_SCENARIOS,
+  ...REPLY_SCENARIOS,
+  ...DEPLOYMENT_SCENARIOS,
   ...SIBLING_SCENARIOS,
 };
 

@@ -32,7 +32,7 @@ export type DeviceRule = keyof typeof DEVICE_RULES;
 export type Scenario = (enter: DeviceFactory) => Promise<void>;
 
 /** A node polls until its deadline. */
-const MAXIMUM_READS = 20;
+export const MAXIMUM_READS = 20;
 
 export class DeviceHarness {
   readonly spec: FenceDeviceSpec;

@@ -3,11 +3,12 @@
 import { isAgentError } from "../../../errors.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
-import { Violation } from "../finding.ts";
+import { Advice, Violation } from "../finding.ts";
 import { injectIntoEachCall, messageOf } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import type { DeviceRule, Scenario } from "./harness.ts";
 import { READING_SCENARIOS } from "./readings.ts";
+import { REPLY_SCENARIOS } from "./replies.ts";
 import { REQUEST_SCENARIOS } from "./requests.ts";
 
 export type { DeviceFactory as Enter } from "./harness.ts";
@@ -189,6 +190,19 @@ const OPTIONAL_FEATURES = {
       throw new Violation("check-works", "`check` reported success although the device could not be reached", {
         work: check,
       });
+
+    // Only advice: the device has responded.
+    const fault = (_at: number, request: CapabilityCall): Fault =>
+      channelOf(request) === "http" ? { reply: { code: 401, text: "Unauthorized" } } : undefined;
+    const refused = await device.harness.call("check", check, (ctx) => device.spec.check?.(ctx), {
+      fault,
+      isTrial: true,
+    });
+    const request = refused.call.requests.find((one) => channelOf(one) === "http");
+    if (request !== undefined && !("error" in refused.outcome))
+      throw new Advice(
+        `\`check\` reported success when \`${formatCall(request)}\` answered with status 401. Check the status, or an expired password shows only when a fence fails.`,
+      );
   },
 
   async "lists-what-it-reads"(enter) {
@@ -215,5 +229,6 @@ export const DEVICE_SCENARIOS: Readonly<Partial<Record<DeviceRule, Scenario>>> =
   ...FAULTS,
   ...READING_SCENARIOS,
   ...REQUEST_SCENARIOS,
+  ...REPLY_SCENARIOS,
   ...OPTIONAL_FEATURES,
 };

@@ -1,0 +1,57 @@
+// Scenario for a deployment that removes or breaks a file of the service while it runs.
+
+import type { CapabilityCall } from "../capability-call.ts";
+import { Advice, Violation } from "../finding.ts";
+import { timeoutMsOf } from "../timeouts.ts";
+import { BASE_FILES } from "./probes.ts";
+import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { failureOf } from "./timeouts.ts";
+
+/** They belong to the running service, even if the fake world has them from the beginning. */
+const RUNTIME_FILES = /^(\/var)?\/run\/|\.(pid|lock)$/;
+
+const DAMAGES = { "was missing": undefined, "was empty": "", "had a syntax error": "<<<<<<< {\n" } as const;
+
+/** The reads of `stop` whose file was there before `start`, and is unchanged since; by path. */
+async function deployedFiles(context: ScenarioContext): Promise<Map<string, CapabilityCall>> {
+  const installed = (await context.enter()).harness.world.files;
+  const agent = await prepareFor(context, "stop");
+  const running = new Map(agent.harness.world.files);
+  const reads = (await agent.call("stop")).call.requests.filter(({ name }) => /^fs\.(read|stat)/.test(name));
+
+  const isDeployed = (path: string): boolean =>
+    installed.has(path) &&
+    installed.get(path) === running.get(path) &&
+    !BASE_FILES.test(path) &&
+    !RUNTIME_FILES.test(path);
+  return new Map(reads.map((read) => [String(read.args[0]), read] as const).filter(([path]) => isDeployed(path)));
+}
+
+export const DEPLOYMENT_SCENARIOS = {
+  async "stop-needs-no-file"(context) {
+    for (const [path, read] of await deployedFiles(context)) {
+      for (const [what, text] of Object.entries(DAMAGES)) {
+        const agent = await prepareFor(context, "stop");
+        const { world } = agent.harness;
+        const hasDaemon = world.daemon() !== undefined;
+        const original = world.files.get(path) ?? "";
+
+        if (text === undefined) world.files.delete(path);
+        else world.files.set(path, text);
+        const result = await agent.call("stop", { timeoutMs: timeoutMsOf(agent.spec.timeouts?.stop), isTrial: true });
+        // The check of the outcome must not depend on the file.
+        world.files.set(path, original);
+
+        const failure = await failureOf(agent, result);
+        if (failure === undefined) continue;
+        const seen = `when ${path} ${what}, \`stop\` ${failure}`;
+        // Without a daemon to signal, the file may be the only way to the service, as credentials are.
+        if (!hasDaemon)
+          throw new Advice(
+            `A node would be fenced: ${seen.replace(/\.$/, "")}. Use a default, or keep what \`stop\` needs in \`ctx.state\`.`,
+          );
+        throw new Violation("stop-needs-no-file", seen, { trace: read.trace, work: agent.sourceOf("stop") });
+      }
+    }
+  },
+} satisfies Partial<Record<AgentRule, Scenario>>;
