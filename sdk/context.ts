@@ -113,6 +113,8 @@ export interface FetchOptions {
 /** A complete HTTP response. Redirects are returned, not followed. */
 export interface FetchResult {
   readonly status: number;
+  /** The reason phrase, in which some servers explain an error. Always present on a node; optional in fakes. */
+  readonly statusText?: string;
   /** Names in lower case; several values are joined by ", ". */
   readonly headers: Readonly<Record<string, string>>;
   readonly text: string;

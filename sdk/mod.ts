@@ -76,6 +76,8 @@ export {
   readOffTwice,
 } from "./fence-device.ts";
 export type * from "./files.ts";
+export { basicAuthorization, retryWhileBusy } from "./http-client.ts";
+export { matchesSchema, parseJson } from "./json.ts";
 export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";

@@ -1,6 +1,15 @@
 // Generic fence device for HTTP power switches. Parameters describe their paths and responses.
 
-import { AgentError, defineFenceDevice, type Fetch, type Power, Secret, type Static, Type } from "systole/sdk";
+import {
+  AgentError,
+  basicAuthorization,
+  defineFenceDevice,
+  type Fetch,
+  type Power,
+  Secret,
+  type Static,
+  Type,
+} from "systole/sdk";
 
 const TARGET = "{target}";
 const QUOTED_CHARACTERS = 200;
@@ -47,8 +56,7 @@ interface Deps {
 function login({ username, password = "", authorization }: Settings): Record<string, string> {
   if (authorization !== undefined) return { authorization };
   if (username === undefined) return {};
-  const bytes = new TextEncoder().encode(`${username}:${password}`);
-  return { authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` };
+  return { authorization: basicAuthorization(username, password) };
 }
 
 /** Returns the body of a successful response. */

@@ -4,6 +4,7 @@
 
 import {
   AgentError,
+  basicAuthorization,
   Duration,
   defineFenceDevice,
   type Fetch,
@@ -75,9 +76,7 @@ class Bmc {
     const { addresses, username, password, fingerprints, ca } = deps.params;
     this.address = address;
     this.#deps = deps;
-    this.#login = {
-      authorization: `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${username}:${password}`)))}`,
-    };
+    this.#login = { authorization: basicAuthorization(username, password) };
     const pinSha256 = fingerprints?.[addresses.indexOf(address)];
     const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
     this.#tls = Object.keys(trust).length === 0 ? {} : { tls: trust };

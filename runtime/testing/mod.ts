@@ -9,7 +9,9 @@ export { FakeRedfish, type RedfishOptions } from "./devices/redfish.ts";
 export {
   type ByteDevice,
   type HttpDevice,
+  type OriginDevice,
   type ServedDevice,
+  type ServeOptions,
   type SocketDevice,
   serveHttp,
   serveTcp,

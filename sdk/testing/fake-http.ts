@@ -1,4 +1,4 @@
-// HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs.
+// HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs and origins.
 
 import type { Fetch, FetchOptions, FetchResult } from "../context.ts";
 import { AgentError } from "../errors.ts";
@@ -7,6 +7,23 @@ import { type FakeGuard, FakePipe } from "./fake-pipe.ts";
 
 /** The handler of a scripted URL. The default response is 200 and empty. Throw to simulate an unreachable server. */
 export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
+
+/** A request as a server receives it. */
+export interface ReceivedRequest {
+  readonly method: string;
+  readonly url: URL;
+  /** Names in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+/** The handler of all paths and queries of one server. It responds like a `ScriptedFetch`. */
+export type ScriptedOrigin = (request: ReceivedRequest) => Partial<FetchResult>;
+
+interface ScriptedHttp {
+  readonly urls?: Readonly<Record<string, ScriptedFetch>>;
+  readonly origins?: Readonly<Record<string, ScriptedOrigin>>;
+}
 
 /** Lower-cases the names, as a server does. */
 function joinHeaders(pairs: HeaderPairs): Record<string, string> {
@@ -29,14 +46,21 @@ function normalized(url: string): string {
   return URL.canParse(url) ? new URL(url).href : url;
 }
 
-export function fakeHttp(
-  world: { readonly urls?: Readonly<Record<string, ScriptedFetch>> },
-  guard: FakeGuard,
-): { readonly fetch: Fetch; readonly http: Http } {
+function scriptOf({ urls = {}, origins = {} }: ScriptedHttp, address: string): ScriptedFetch | undefined {
+  const exact = urls[address] ?? Object.entries(urls).find(([known]) => normalized(known) === normalized(address))?.[1];
+  if (exact !== undefined || !URL.canParse(address)) return exact;
+
+  const url = new URL(address);
+  const server = Object.entries(origins).find(([known]) => normalized(known) === `${url.origin}/`)?.[1];
+  if (server === undefined) return undefined;
+  return ({ method = "GET", headers = {}, body = "" }) =>
+    server({ method, url, headers: joinHeaders(Object.entries(headers)), body });
+}
+
+export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetch: Fetch; readonly http: Http } {
   const fetch: Fetch = async (url, options = {}) => {
     await guard();
-    const { urls = {} } = world;
-    const scripted = urls[url] ?? Object.entries(urls).find(([known]) => normalized(known) === normalized(url))?.[1];
+    const scripted = scriptOf(world, url);
     if (scripted === undefined)
       throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`, { systemCode: "ECONNREFUSED" });
     return { status: 200, headers: {}, text: "", ...scripted(options) };
@@ -53,7 +77,7 @@ export function fakeHttp(
     content.finish(scripted.text);
     return {
       status: scripted.status,
-      statusText: "",
+      statusText: scripted.statusText ?? "",
       headers: Object.entries(scripted.headers).map(([name, value]) => [name.toLowerCase(), value]),
       async read() {
         signal?.throwIfAborted();

@@ -5,8 +5,14 @@ import { AgentError } from "../errors.ts";
 import type { ExitStatus, Shell, Spawn, Subprocess } from "../streams.ts";
 import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
 
+/** What a scripted command prints, and how it ends. */
+export interface ScriptedOutput extends Partial<RunResult> {
+  /** Makes it interactive: a spawned program keeps running, and this answers its next input. It exits with `code` if its input ends first. */
+  readonly onInput?: (input: string) => ScriptedOutput;
+}
+
 /** The handler of a scripted command. The default result is success without output. Its standard input is `options.input`. */
-export type ScriptedRun = (args: readonly string[], options: RunOptions) => Partial<RunResult>;
+export type ScriptedRun = (args: readonly string[], options: RunOptions) => ScriptedOutput;
 
 const FIRST_PID = 20_000;
 
@@ -20,48 +26,61 @@ class Subprocesses {
   #activity = 0;
   #watching = false;
 
-  start(script: (input: string) => RunResult): Subprocess {
+  start(first: (input: string) => ScriptedOutput): Subprocess {
     const [stdin, stdout, stderr] = [new FakePipe(), new FakePipe(), new FakePipe()];
     let exit = (_: ExitStatus | Promise<never>): void => undefined;
     const exited = new Promise<ExitStatus>((resolve) => {
       exit = resolve;
     });
     exited.catch(() => undefined);
-    const finish = (outcome: () => ExitStatus): void => {
-      if (!this.#pending.delete(run)) return;
+    const finish = (outcome: ExitStatus | Promise<never>): void => {
+      this.#pending.delete(run);
       this.#activity += 1;
-      try {
-        exit(outcome());
-      } catch (error) {
-        exit(Promise.reject(error));
-      }
+      exit(outcome);
       for (const pipe of [stdin, stdout, stderr]) void pipe.end();
     };
-    const run = (): void =>
-      finish(() => {
-        const result = script(stdin.takeText());
-        stdout.finish(result.stdout);
-        stderr.finish(result.stderr);
-        return { code: result.code };
-      });
-    this.#pending.add(run);
+
+    let script = first;
+    let code = 0;
+    const run = (): void => {
+      if (!this.#pending.delete(run)) return;
+      try {
+        const output = script(stdin.takeText());
+        void stdout.write(new TextEncoder().encode(output.stdout));
+        void stderr.write(new TextEncoder().encode(output.stderr));
+        code = output.code ?? 0;
+        if (output.onInput === undefined) finish({ code });
+        else script = output.onInput;
+      } catch (error) {
+        finish(Promise.reject(error));
+      }
+    };
+
     this.#started += 1;
-    this.#activity += 1;
-    void this.#runWhenIdle();
+    this.#schedule(run);
     return {
       pid: FIRST_PID + this.#started,
       stdin: {
         write: (bytes) => {
-          this.#activity += 1;
+          if (!stdin.ended) this.#schedule(run);
           return stdin.write(bytes);
         },
-        end: async () => run(),
+        async end() {
+          run();
+          finish({ code });
+        },
       },
       stdout: { read: stdout.read },
       stderr: { read: stderr.read },
       wait: () => exited,
-      kill: async (signal = "SIGTERM") => finish(() => ({ code: -1, signal })),
+      kill: async (signal = "SIGTERM") => finish({ code: -1, signal }),
     };
+  }
+
+  #schedule(run: () => void): void {
+    this.#pending.add(run);
+    this.#activity += 1;
+    void this.#runWhenIdle();
   }
 
   async #runWhenIdle(): Promise<void> {
@@ -84,14 +103,14 @@ export function fakePrograms(
   guard: FakeGuard,
 ): { readonly run: Run; readonly spawn: Spawn; readonly shell: Shell } {
   const subprocesses = new Subprocesses();
-  const find = (program: string, args: readonly string[]): ((options: RunOptions) => RunResult) => {
+  const find = (program: string, args: readonly string[]): ((options: RunOptions) => ScriptedOutput) => {
     history.push([program, ...args].join(" "));
     const command = world.commands?.[program];
     if (command === undefined)
       throw new AgentError("not-installed", `The program ${program} is not installed on this node.`, {
         systemCode: "ENOENT",
       });
-    return (options) => ({ code: 0, stdout: "", stderr: "", ...command(args, options) });
+    return (options) => command(args, options);
   };
   const spawn: Spawn = async (program, args = [], { pipeline: _, ...options } = {}) => {
     await guard();
@@ -101,7 +120,8 @@ export function fakePrograms(
   return {
     async run(program, args = [], options = {}) {
       await guard();
-      const result = find(program, args)(options);
+      const { onInput: _, ...output } = find(program, args)(options);
+      const result = { code: 0, stdout: "", stderr: "", ...output };
       if (result.code !== 0 && options.allowFailure !== true)
         throw new AgentError("generic", `${program} failed with exit code ${result.code}: ${result.stderr}`);
       return result;

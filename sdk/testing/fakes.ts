@@ -20,7 +20,7 @@ import type { Permissions } from "../permissions.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import { createDollar } from "../standard/zx/dollar.ts";
 import { FakeFileSystem } from "./fake-files.ts";
-import { fakeHttp, type ScriptedFetch } from "./fake-http.ts";
+import { fakeHttp, type ScriptedFetch, type ScriptedOrigin } from "./fake-http.ts";
 import { fakePrograms, type ScriptedRun } from "./fake-programs.ts";
 import { type FakeRecord, fakeRecord } from "./fake-record.ts";
 import { type FakeListeners, fakeSockets, type ScriptedNetwork } from "./fake-sockets.ts";
@@ -41,6 +41,8 @@ export interface FakeWorldOptions extends ScriptedNetwork {
   readonly commands?: Readonly<Record<string, ScriptedRun>>;
   /** Scripted URLs, also over a Unix socket; all others are unreachable. */
   readonly urls?: Readonly<Record<string, ScriptedFetch>>;
+  /** Whole HTTP servers by origin, such as `https://api.example.net`. They get the requests that `urls` does not have. */
+  readonly origins?: Readonly<Record<string, ScriptedOrigin>>;
   /** Files by path. */
   readonly files?: Readonly<Record<string, string>>;
   readonly processes?: readonly FakeProcess[];

@@ -13,7 +13,9 @@ export type { FenceDeviceSetup, TruthfulWorld } from "./conformance/device/harne
 export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
+export type { ReceivedRequest, ScriptedOrigin } from "./fake-http.ts";
 export { createFakeNetwork, type FakeNetwork } from "./fake-network.ts";
+export type { ScriptedOutput } from "./fake-programs.ts";
 export type { FakeRecord } from "./fake-record.ts";
 export type { ScriptedServer } from "./fake-sockets.ts";
 export {

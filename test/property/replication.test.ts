@@ -3,10 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Type } from "systole/sdk";
+import { matchesSchema, Type } from "systole/sdk";
 import { Check } from "typebox/value";
 import { isAncestor } from "../../plugins/agents/shared/postgresql/upstream.ts";
-import { matches } from "../../plugins/agents/shared/replication/json.ts";
 import { withFollowers } from "../../plugins/agents/shared/replication/primary.ts";
 import { nodeSet, type ReplicationRecord } from "../../plugins/agents/shared/replication/record.ts";
 import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";
@@ -112,9 +111,9 @@ test("the agents' small schema checker agrees with TypeBox", () => {
   const schema = Type.Object({ role, term: Type.Optional(Type.Integer()), nodes: Type.Array(Type.String()) });
   const member = fc.oneof(fc.constantFrom("a", 1, 1.5, [], ["a"], [1]), fc.jsonValue());
   const near = fc.record({ role: member, term: member, nodes: member }, { requiredKeys: [] });
-  const agrees = (value: unknown) => matches(schema, value) === Check(schema, value);
+  const agrees = (value: unknown) => matchesSchema(schema, value) === Check(schema, value);
   fc.assert(fc.property(fc.oneof(near, fc.jsonValue()), agrees), { seed: 29, numRuns: runs(3_000) });
-  assert.ok(matches(schema, { role: "a", nodes: ["n1"] }));
+  assert.ok(matchesSchema(schema, { role: "a", nodes: ["n1"] }));
 });
 
 test("a follower leaves only when another has caught up, and the floor rises with it", () => {

@@ -2,9 +2,10 @@
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { createServer as createHttpServer, type IncomingMessage } from "node:http";
+import { createServer as createHttpServer, type IncomingMessage, type RequestListener } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
 import { createServer, type Server, type Socket } from "node:net";
-import type { ScriptedFetch } from "../../../sdk/testing/mod.ts";
+import type { ScriptedFetch, ScriptedOrigin } from "../../../sdk/testing/mod.ts";
 import type { Outlets } from "./outlets.ts";
 
 const LOOPBACK = "127.0.0.1";
@@ -25,6 +26,22 @@ export interface ByteDevice {
 export interface HttpDevice {
   readonly outlets?: Outlets;
   urls(origin: string): Readonly<Record<string, ScriptedFetch>>;
+}
+
+/** A device that routes its HTTP requests itself. */
+export interface OriginDevice {
+  readonly outlets?: Outlets;
+  readonly respond: ScriptedOrigin;
+}
+
+/** Options of `serveHttp`. */
+export interface ServeOptions {
+  /** Default 127.0.0.1. */
+  readonly address?: string;
+  /** Default: a free port. */
+  readonly port?: number;
+  /** Serves HTTPS with this certificate and key, in PEM. */
+  readonly tls?: { readonly cert: string; readonly key: string };
 }
 
 /** A listening fake device. */
@@ -82,29 +99,35 @@ export async function serveTcp(device: SocketDevice | ByteDevice): Promise<Serve
   });
 }
 
-/** Serves a device over HTTP. */
-export async function serveHttp(device: HttpDevice): Promise<ServedDevice> {
+function routerOf(device: HttpDevice): ScriptedOrigin {
   const responses = device.urls("");
-  const server = createHttpServer(async (request, response) => {
-    const { method = "GET", url = "" } = request;
+  return ({ url, ...request }) => responses[url.href.slice(url.origin.length)]?.(request) ?? { status: 404 };
+}
+
+/** Serves a device over HTTP or HTTPS. */
+export async function serveHttp(device: HttpDevice | OriginDevice, options: ServeOptions = {}): Promise<ServedDevice> {
+  const answer: ScriptedOrigin = "urls" in device ? routerOf(device) : (request) => device.respond(request);
+  const scheme = options.tls === undefined ? "http" : "https";
+
+  const listener: RequestListener = async (request, response) => {
+    const { method = "GET", url: path = "" } = request;
     const body = await textOf(request);
-    const headers = Object.entries(request.headers).map(([name, value]) => [name, String(value)] as const);
+    const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]));
     afterDelay(device, () => {
-      const scripted = responses[url];
-      if (scripted === undefined) {
-        response.writeHead(404).end();
-        return;
-      }
       try {
-        const found = scripted({ method, headers: Object.fromEntries(headers), body });
+        const url = new URL(`${scheme}://${request.headers.host ?? LOOPBACK}${path}`);
+        const found = answer({ method, url, headers, body });
+        if (found.statusText !== undefined) response.statusMessage = found.statusText;
         response.writeHead(found.status ?? 200, found.headers).end(found.text ?? "");
       } catch {
         // A script throws to simulate an unreachable server.
         request.socket.destroy();
       }
     });
-  });
-  return await listening(server, () => server.closeAllConnections());
+  };
+
+  const server = options.tls === undefined ? createHttpServer(listener) : createHttpsServer(options.tls, listener);
+  return await listening(server, () => server.closeAllConnections(), options);
 }
 
 async function textOf(request: IncomingMessage): Promise<string> {
@@ -113,13 +136,17 @@ async function textOf(request: IncomingMessage): Promise<string> {
   return Buffer.concat(pieces).toString("utf8");
 }
 
-async function listening(server: Server, cut: () => void): Promise<ServedDevice> {
-  server.listen(0, LOOPBACK);
+async function listening(
+  server: Server,
+  cut: () => void,
+  { address = LOOPBACK, port = 0 }: ServeOptions = {},
+): Promise<ServedDevice> {
+  server.listen(port, address);
   await once(server, "listening");
   const bound = server.address();
   if (bound === null || typeof bound === "string") throw new Error("a server that listens has a port");
   return {
-    address: LOOPBACK,
+    address,
     port: bound.port,
     close: () =>
       new Promise((resolve) => {

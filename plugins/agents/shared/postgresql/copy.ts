@@ -1,8 +1,7 @@
 // Rewinds the data of a PostgreSQL instance to the primary's history, or copies it from the primary.
 
-import { AgentError, type ResourceReport } from "systole/sdk";
+import { AgentError, matchesSchema, parseJson, type ResourceReport } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
-import { matches, parseJson } from "../replication/json.ts";
 import { type Peer, resourceId } from "../replication/peers.ts";
 import { readRecord } from "../replication/record.ts";
 import { HALF_COPIED, isStandby } from "./files.ts";
@@ -95,7 +94,7 @@ export async function copyFrom(ctx: Ctx, primary: Peer): Promise<ResourceReport>
 
 async function currentPlan({ state }: Ctx): Promise<CopyPlan | undefined> {
   const plan = parseJson(await state.get(PLAN));
-  return matches(CopyPlan, plan) ? plan : undefined;
+  return matchesSchema(CopyPlan, plan) ? plan : undefined;
 }
 
 /** pg_basebackup renames the manifest last, after its fsync. */

@@ -1,8 +1,7 @@
 // Plans and installs a copy of a database's directories: data, WAL and tablespaces. Each is staged next to its target, and renamed into place when the copy is
 // complete.
 
-import { AgentError, type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "../replication/json.ts";
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
@@ -137,7 +136,8 @@ async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Prom
 export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const { dataDirectory, walDirectory } = ctx.params;
   const tablespaces = parseJson(await sql(ctx, TABLESPACES, primary));
-  if (!matches(Tablespaces, tablespaces)) throw new AgentError("generic", `${primary} gave an unexpected answer.`);
+  if (!matchesSchema(Tablespaces, tablespaces))
+    throw new AgentError("generic", `${primary} gave an unexpected answer.`);
   const outside = tablespaces.filter(({ location }) => location.startsWith("/"));
   const bytes = tablespaces.reduce((sum, one) => sum + (outside.includes(one) ? 0 : one.bytes), 0);
   const own = await linkedPaths(ctx);

@@ -1,7 +1,6 @@
 // Checks that a standby could log in to every other node. A stream outlives a change of the password or of pg_hba.conf, so only the next failover would show it.
 
-import { type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "../replication/json.ts";
+import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { readPeers } from "../replication/peers.ts";
 import type { Ctx } from "./parameters.ts";
 import { connectionTo, PING, ping, replicationLoginError } from "./session.ts";
@@ -28,7 +27,7 @@ async function refusal(ctx: Ctx, node: string): Promise<{ node: string; reason: 
 /** The result of the last check, which is repeated when it is due. */
 export async function checkLogins(ctx: Ctx): Promise<Logins> {
   const last = parseJson(await ctx.state.get(LOGINS));
-  if (matches(Logins, last)) {
+  if (matchesSchema(Logins, last)) {
     const intervalMs = last.refusedBy.length === 0 ? CHECK_INTERVAL_MS : RETRY_INTERVAL_MS;
     if (Math.abs(Date.now() - last.checkedMs) < intervalMs) return last;
   }

@@ -1,7 +1,6 @@
 // The state of the local server, read with one query.
 
-import { AgentError, type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "../replication/json.ts";
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Sample } from "../replication/primary.ts";
 import type { Position } from "../replication/record.ts";
 import { isStandby } from "./files.ts";
@@ -113,7 +112,7 @@ FROM pg_is_in_recovery() r`;
 
 export async function read(ctx: Ctx): Promise<Reading> {
   const value = parseJson(await sql(ctx, READING));
-  if (!matches(Reading, value))
+  if (!matchesSchema(Reading, value))
     throw new AgentError("generic", "PostgreSQL gave an unexpected answer. The agent needs version 13 or newer.");
 
   for (const key of [HUNG, SILENT_SINCE]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);

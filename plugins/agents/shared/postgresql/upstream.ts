@@ -1,8 +1,7 @@
 // Connects a standby to its primary, and diagnoses why it does not stream, by comparing its position with the primary's history and WAL.
 
-import { AgentError, Type } from "systole/sdk";
+import { AgentError, matchesSchema, parseJson, Type } from "systole/sdk";
 import { registerFollower } from "../replication/follower.ts";
-import { matches, parseJson } from "../replication/json.ts";
 import type { Peer } from "../replication/peers.ts";
 import type { Position } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
@@ -50,7 +49,7 @@ export function isAncestor({ history, offset }: Position, timeline: string, fork
 /** `own`: the standby's replay position. Rejects if the primary is unreachable. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
-  if (!matches(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
+  if (!matchesSchema(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
   if (upstream.database !== own.database) return "foreign";
 
   const firstOffset = startOf(upstream.oldest, upstream.segmentBytes);

@@ -1,8 +1,7 @@
 // Tracks a replica's last contact with the primary. The record is only as fresh as the primary's last monitor, and none runs in maintenance.
 // So a replica marks itself out of sync if the primary may have written unmonitored for longer than `maxLag` since that contact.
 
-import { type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "./json.ts";
+import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Instance, Peer } from "./peers.ts";
 import { readRecord, updateRecord } from "./record.ts";
 
@@ -23,7 +22,7 @@ const FENCE_ALLOWANCE_MS = 120_000;
 
 async function readContact({ state }: Instance): Promise<Contact | undefined> {
   const value = parseJson(await state.get(CONTACT));
-  return matches(Contact, value) ? value : undefined;
+  return matchesSchema(Contact, value) ? value : undefined;
 }
 
 async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {

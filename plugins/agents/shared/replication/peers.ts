@@ -1,7 +1,6 @@
 // Publishes and reads the replication state of each instance, in a transient node attribute.
 
-import { type Backoff, type Context, pollUntil, type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "./json.ts";
+import { type Backoff, type Context, matchesSchema, parseJson, pollUntil, type Static, Type } from "systole/sdk";
 import { ArchiveBacklog, Position } from "./record.ts";
 
 export const REPLICATION_PERMISSIONS = {
@@ -85,7 +84,7 @@ export async function withdraw(ctx: Instance): Promise<void> {
 
 export async function readNotice(ctx: Instance, node: string): Promise<Notice | undefined> {
   const value = parseJson(await ctx.attributes.get(`replication-${resourceId(ctx)}`, node));
-  return matches(Notice, value) ? value : undefined;
+  return matchesSchema(Notice, value) ? value : undefined;
 }
 
 /** The instances on other nodes, including those that are starting. */

@@ -1,7 +1,6 @@
 // The durable record of a replicated service: its last primary, and which replicas have its data. The proof is in docs/internals/replication.md.
 
-import { AgentError, type SharedRecord, type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "./json.ts";
+import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 
 /** The replication position of a copy, read from its data. */
 export const Position = Type.Object({
@@ -79,7 +78,7 @@ const MAX_ATTEMPTS = 64;
 function parse(text: string | undefined): ReplicationRecord | undefined {
   if (text === undefined) return undefined;
   const value = parseJson(text);
-  if (matches(ReplicationRecord, value)) return value;
+  if (matchesSchema(ReplicationRecord, value)) return value;
   throw new AgentError("generic", "The replication record was written by another agent. Give this resource a new id.");
 }
 

@@ -110,6 +110,7 @@ export async function fetchBuffered(
       const response = await unlessAborted(request, limited);
       return {
         status: response.statusCode,
+        statusText: response.statusText,
         headers: plainHeaders(response.headers),
         text: await wholeText(response.body, address),
       };

@@ -1,8 +1,7 @@
 // Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So it publishes its backlog, every server
 // retains that WAL in a slot, and its successor queues it.
 
-import { type Static, Type } from "systole/sdk";
-import { matches, parseJson } from "../../replication/json.ts";
+import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Peer } from "../../replication/peers.ts";
 import { ArchiveBacklog, type ReplicationRecord } from "../../replication/record.ts";
 import { type Control, freeBytes, listWalFiles } from "../files.ts";
@@ -35,7 +34,7 @@ type Inherited = Static<typeof Inherited>;
 
 async function readInherited({ state }: Ctx): Promise<Inherited | undefined> {
   const value = parseJson(await state.get(INHERITED));
-  return matches(Inherited, value) ? value : undefined;
+  return matchesSchema(Inherited, value) ? value : undefined;
 }
 
 async function store({ state }: Ctx, key: string, value: object | undefined): Promise<void> {
@@ -128,7 +127,7 @@ export async function inheritBacklog(ctx: Ctx, reading: Reading, last: Replicati
 
   const exact = last.isClosed ? last.backlog : undefined;
   const known = exact ?? parseJson(await ctx.state.get(BACKLOG));
-  if (!matches(ArchiveBacklog, known)) return;
+  if (!matchesSchema(ArchiveBacklog, known)) return;
 
   // After a crash, the last primary may not have lived to publish its own history file.
   const isYoung = exact === undefined && known.offset <= (last.parent?.offset ?? -1);

@@ -1,7 +1,6 @@
 // Checks and prepares a planned switchover, on the primary.
 
-import { pollUntil, type Switchover, Type } from "systole/sdk";
-import { matches, parseJson } from "../../replication/json.ts";
+import { matchesSchema, parseJson, pollUntil, type Switchover, Type } from "systole/sdk";
 import { readPeers } from "../../replication/peers.ts";
 import { type Measurement, switchoverProblem } from "../../replication/primary.ts";
 import { currentBacklog } from "../archive/backlog.ts";
@@ -71,7 +70,7 @@ async function holdingsProblem(ctx: Ctx, reading: Reading, target: string): Prom
   const { archiver, failoverSlots } = reading;
   if (archiver === undefined && failoverSlots.length === 0) return undefined;
   const holdings = parseJson(await sql(ctx, HOLDINGS, target));
-  if (!matches(Holdings, holdings)) return `${target} gave an unexpected answer.`;
+  if (!matchesSchema(Holdings, holdings)) return `${target} gave an unexpected answer.`;
 
   const lost = failoverSlots.find(({ name }) => !holdings.slots.includes(name));
   if (lost !== undefined)

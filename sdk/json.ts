@@ -1,18 +1,16 @@
-// Minimal JSON schema validator. TypeBox's own would make each agent six times as large.
+// Reads JSON from outside. TypeBox's own validator would make each plugin six times as large.
 
-import type { Static, Type } from "systole/sdk";
-
-type Schema = Parameters<typeof Type.Array>[0];
+import type { Static, TSchema } from "typebox";
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Supports objects, arrays, unions, literals and scalars; other schemas match nothing. Unknown members are allowed, for later releases. */
 function conforms(schema: unknown, value: unknown): boolean {
   if (!isObject(schema)) return false;
-  const { type, anyOf, items, properties, required } = schema;
+  const { type, anyOf, enum: values, items, properties, required } = schema;
   if (Array.isArray(anyOf)) return anyOf.some((one) => conforms(one, value));
+  if (Array.isArray(values)) return values.includes(value);
   if ("const" in schema) return value === schema["const"];
   if (type === "integer") return Number.isInteger(value);
   if (type === "array") return Array.isArray(value) && value.every((one) => conforms(items, one));
@@ -23,10 +21,15 @@ function conforms(schema: unknown, value: unknown): boolean {
   );
 }
 
-export function matches<T extends Schema>(schema: T, value: unknown): value is Static<T> {
+/**
+ * Whether a value has the type of a schema that was built with `Type`. Objects may have further members. Only types are checked, not constraints such as
+ * `pattern` or `minimum`.
+ */
+export function matchesSchema<Schema extends TSchema>(schema: Schema, value: unknown): value is Static<Schema> {
   return conforms(schema, value);
 }
 
+/** Parses JSON. Returns undefined for any other text. Check the result with `matchesSchema`. */
 export function parseJson(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);
