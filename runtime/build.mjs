@@ -178,7 +178,10 @@ else {
     await build({
       ...CLOSED,
       minify: true,
-      entryPoints: { guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts") },
+      entryPoints: {
+        guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts"),
+        "kit-mirror": join(ROOT, "runtime/plugin-host/kit/mirror/main.ts"),
+      },
     });
     // The runtimes of exported agents, which work without this package: see runtime/plugin-host/package/standalone.ts.
     for (const [name, globalName] of [
@@ -205,6 +208,7 @@ else {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
       "sdk-testing-register": join(ROOT, "sdk/testing/register.ts"),
       "kit-hooks": join(ROOT, "runtime/plugin-host/kit/hooks.ts"),
+      "kit-scope": join(ROOT, "runtime/plugin-host/kit/scope/mod.ts"),
       testing: join(ROOT, "runtime/testing/mod.ts"),
       conform: join(ROOT, "sdk/testing/conformance/program.ts"),
     };

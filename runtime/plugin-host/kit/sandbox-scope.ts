@@ -1,38 +1,47 @@
-// Restricts a bundle to the sandbox's globals inside a test process.
+// Rewrites a bundle so that it has the sandbox's globals and node:crypto inside a test process.
 //
 // The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Each global that the sandbox lacks is looked up in a scope where
-// it is missing. This prevents accidents; it is no sandbox.
+// it is missing (scope/mod.ts).
 
+import crypto from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { transform } from "esbuild";
 import { parseMap, splitMap } from "../package/mappings.ts";
+import { releaseFile } from "../package/release-file.ts";
 import { isSandboxGlobal } from "../sandbox/guest/lockdown.ts";
+import { DENO_ENVIRONMENT, DENO_OPTIONS, findDeno } from "../sandbox/program.ts";
+import type { MirrorCommand } from "./mirror/client.ts";
 
 const SCOPE = "__sandboxScope";
 
 /** The sandbox has these names, with another behaviour. */
-const REPLACED = ["globalThis", "eval", "Function"];
+const REPLACED = ["globalThis", "eval", "Function", "crypto"];
 
-/** A module that exports the scope. `global` stands for the global object; `strict` throws for a missing name, as an identifier does. */
+function moduleUrl(source: string): string {
+  return `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
+}
+
+function mirrorCommand(): MirrorCommand | undefined {
+  const program = findDeno();
+  if (program === undefined) return undefined;
+  const args = [...DENO_OPTIONS, releaseFile("runtime/plugin-host/kit/mirror/main.ts", "kit-mirror.mjs")];
+  // It may run as root, who could create the sandbox's cache directory.
+  return { program, args, env: { ...DENO_ENVIRONMENT, DENO_DIR: "/dev/null" } };
+}
+
+/** A module that exports the `Scope`. */
 function scopeModule(missing: readonly string[]): string {
-  return `
-const missing = new Set(${JSON.stringify(missing)});
-const refuse = () => { throw new EvalError("Code generation from strings disallowed for this context"); };
-const own = { eval: refuse, Function: new Proxy(Function, { apply: refuse, construct: refuse }) };
-const owner = (name) => (missing.has(name) || Object.hasOwn(own, name) ? own : globalThis);
-const global = new Proxy(own, {
-  get: (_, name) => owner(name)[name],
-  set: (_, name, value) => Reflect.set(owner(name), name, value),
-  has: (_, name) => name in owner(name),
-});
-own.globalThis = global;
-const strict = new Proxy(own, {
-  get(_, name) {
-    if (name in own) return own[name];
-    throw new ReferenceError(name + " is not defined: the sandbox has no such global");
-  },
-});
-export default { global, strict };`;
+  const file = pathToFileURL(releaseFile("runtime/plugin-host/kit/scope/mod.ts", "kit-scope.mjs"));
+  return `import { createScope } from ${JSON.stringify(file)};
+export default createScope(${JSON.stringify(missing)}, ${JSON.stringify(mirrorCommand())});`;
+}
+
+/** The module that stands for node:crypto. */
+function cryptoModule(scope: string): string {
+  return `import scope from "${scope}";
+const members = scope.cryptoModule();
+export default members;
+export const { ${Object.keys(crypto).join(", ")} } = members;`;
 }
 
 /** The bundle's own map, as the comment that esbuild reads. */
@@ -49,7 +58,7 @@ function mapComment(json: Buffer | undefined, directory: string): string {
 export async function withSandboxGlobals(bundle: string, directory: string): Promise<string> {
   const missing = Object.getOwnPropertyNames(globalThis).filter((name) => !isSandboxGlobal(name));
   const names = [...missing.filter((name) => /^[A-Za-z_$][\w$]*$/.test(name)), ...REPLACED];
-  const scope = `data:text/javascript;base64,${Buffer.from(scopeModule(missing)).toString("base64")}`;
+  const scope = moduleUrl(scopeModule(missing));
   const { code, map } = splitMap(bundle);
   const result = await transform(`${code}\n${mapComment(map, directory)}`, {
     sourcemap: "inline",
@@ -60,5 +69,7 @@ export async function withSandboxGlobals(bundle: string, directory: string): Pro
   });
   // `typeof` does not throw for a missing name. Both members have the same length, so the source map stays true.
   const underTypeof = new RegExp(`(typeof ${SCOPE})\\.strict(\\.[\\w$]+)(?![\\w$.[(]|\\?\\.)`, "g");
-  return result.code.replace(underTypeof, "$1.global$2");
+  return result.code
+    .replace(underTypeof, "$1.global$2")
+    .replace(/(?<=\bfrom )"node:crypto"(?=;$)/gm, `"${moduleUrl(cryptoModule(scope))}"`);
 }
