@@ -1,6 +1,7 @@
 // Locates the installed release, from which plugin projects are created.
 
 import { existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
@@ -27,6 +28,15 @@ export function readManifest(directory: string): Manifest {
   }
   if (Value.Check(Manifest, parsed)) return parsed;
   throw new SystoleError("request-invalid", `${file} is not a valid package.json. Nothing was changed.`);
+}
+
+/** The directory of a package that is installed with this release. */
+export function releasePackage(name: string): string | undefined {
+  const { resolve } = createRequire(join(RELEASE_ROOT, "package.json"));
+  return resolve
+    .paths(name)
+    ?.map((directory) => join(directory, name))
+    .find((directory) => existsSync(directory));
 }
 
 export function jsonText(content: unknown): string {

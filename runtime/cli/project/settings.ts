@@ -1,9 +1,9 @@
 // Writes the package.json and TypeScript configuration of a new plugin project.
 
 import { appendFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
-import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
+import { PACKED_DIRECTORY, PACKED_FILES } from "../../plugin-host/bundling.ts";
+import { jsonText, RELEASE_ROOT, readManifest, releasePackage } from "./release.ts";
 
 /** The development dependencies besides Systole. */
 const TOOLS = ["@types/node", "tsx", "typescript"];
@@ -58,6 +58,11 @@ export const README_END = `
 - The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
 `;
 
+/** `npm publish` takes only what `prepack` writes. Only Systole reads the condition `systole`, which names the source. */
+function publishedMembers(name: string): object {
+  return { exports: { systole: `./${name}.ts`, types: `./${PACKED_FILES.types}` }, files: [PACKED_DIRECTORY] };
+}
+
 export function writeSettings(project: string, name: string, isSandboxed: boolean): void {
   const write = (file: string, content: unknown): void => writeFileSync(join(project, file), jsonText(content));
   const { dependencies, devDependencies } = readManifest(RELEASE_ROOT);
@@ -69,11 +74,12 @@ export function writeSettings(project: string, name: string, isSandboxed: boolea
   write("package.json", {
     name,
     version: "0.1.0",
-    private: true,
     type: "module",
+    ...(isSandboxed ? publishedMembers(name) : { private: true }),
     scripts: {
       test: "node --import tsx --import systole/sdk/testing/register --test *.test.ts",
       types: checks.join(" && "),
+      ...(isSandboxed ? { prepack: "systole plugin pack --prepare" } : {}),
       ...(existsSync(join(project, mock)) ? { mock: `node --import tsx ${mock}` } : {}),
     },
     devDependencies: Object.fromEntries(TOOLS.map((tool) => [tool, versions[tool] ?? "*"])),
@@ -81,7 +87,7 @@ export function writeSettings(project: string, name: string, isSandboxed: boolea
   // Without a lock file, the first `npm install` would keep the links below, and record their paths on this machine.
   write("package-lock.json", { name, lockfileVersion: 3, packages: { "": { name } } });
   appendFileSync(join(project, "README.md"), README_END);
-  writeFileSync(join(project, ".gitignore"), "node_modules/\n");
+  writeFileSync(join(project, ".gitignore"), `node_modules/\n${isSandboxed ? `/${PACKED_DIRECTORY}/\n/*.tgz\n` : ""}`);
 }
 
 /** Links this release and its tools into the project, so that it works without a registry. `npm install` replaces the links. */
@@ -89,12 +95,8 @@ export function linkPackages(project: string): void {
   const modules = join(project, "node_modules");
   for (const directory of ["@types", ".bin"]) mkdirSync(join(modules, directory), { recursive: true });
   symlinkSync(RELEASE_ROOT, join(modules, "systole"), "dir");
-  const { resolve } = createRequire(join(RELEASE_ROOT, "package.json"));
   for (const tool of TOOLS) {
-    const found = resolve
-      .paths(tool)
-      ?.map((directory) => join(directory, tool))
-      .find((directory) => existsSync(directory));
+    const found = releasePackage(tool);
     if (found !== undefined) symlinkSync(found, join(modules, tool), "dir");
   }
   for (const [command, file] of Object.entries(COMMANDS))

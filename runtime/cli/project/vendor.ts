@@ -4,11 +4,10 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { gzipSync } from "node:zlib";
-import { packTar, type TarEntry } from "modern-tar";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { releaseVersion } from "../../os/version.ts";
+import { archiveOf, type PackageFile } from "./archive.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
@@ -20,13 +19,7 @@ const BUILD_MEMBERS = ["scripts", "files", "directories", "bundleDependencies"];
 const DEPENDENCY_MEMBERS = ["devDependencies", "dependencies", "optionalDependencies"] as const;
 const VENDORED = /^file:(vendor\/systole-[\w.+-]+-[0-9a-f]{8}\.tgz)$/;
 
-/** A fixed time, so that the same files give the same archive. */
-function tarEntry(path: string, body: Uint8Array, isExecutable = false): TarEntry {
-  const mode = isExecutable ? 0o755 : 0o644;
-  return { header: { name: `package/${path}`, size: body.length, mode, mtime: new Date(0) }, body };
-}
-
-function releaseFiles(): TarEntry[] {
+function releaseFiles(): PackageFile[] {
   const manifest = Object.entries(readManifest(RELEASE_ROOT)).filter(([member]) => !BUILD_MEMBERS.includes(member));
   const paths = DIRECTORIES.filter((directory) => existsSync(join(RELEASE_ROOT, directory))).flatMap((directory) =>
     readdirSync(join(RELEASE_ROOT, directory), { recursive: true, encoding: "utf8" }).map((path) =>
@@ -38,10 +31,10 @@ function releaseFiles(): TarEntry[] {
     const file = join(RELEASE_ROOT, path);
     const stat = statSync(file);
     if (!stat.isFile() || LEFT_OUT.test(path)) return [];
-    return tarEntry(path, readFileSync(file), (stat.mode & 0o100) !== 0);
+    return { path, body: readFileSync(file), isExecutable: (stat.mode & 0o100) !== 0 };
   });
   const bytes = Buffer.from(jsonText(Object.fromEntries(manifest)));
-  return [tarEntry("package.json", bytes), ...files];
+  return [{ path: "package.json", body: bytes }, ...files];
 }
 
 /**
@@ -52,7 +45,7 @@ export async function vendorRelease(project: string): Promise<string> {
   const manifest = readManifest(project);
   const member = DEPENDENCY_MEMBERS.find((one) => manifest[one]?.["systole"] !== undefined) ?? "devDependencies";
   const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
-  const bytes = gzipSync(await packTar(releaseFiles()));
+  const bytes = await archiveOf(releaseFiles());
   // npm does not notice new contents under the same file name.
   const path = `vendor/systole-${releaseVersion()}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
   try {

@@ -78,6 +78,22 @@ const OF_THE_CLUSTER = [
 ];
 // biome-ignore-end lint/suspicious/noTemplateCurlyInString: these are texts of types
 
+/** The declarations of a packed plugin, for `plugin<typeof NAME>(...)` in a configuration. They import nothing. */
+export function pluginText({ kind, name, summary, parameters }: NamedAgent & { readonly kind: string }): string {
+  const lines = [
+    ...comment(summary, ""),
+    "declare const plugin: {",
+    `  readonly kind: ${JSON.stringify(kind)};`,
+    `  readonly spec: { readonly name: ${JSON.stringify(name)} };`,
+    "  readonly parameters: {",
+    ...parameters.flatMap(parameterLines),
+    "  };",
+    "};",
+    "export default plugin;",
+  ];
+  return `${[...VALUES, lines.join("\n")].join("\n\n")}\n`;
+}
+
 /** The declarations behind `systole/config`: see runtime/config/known.ts. */
 export function knownText(agents: readonly NamedAgent[], devices: readonly NamedAgent[]): string {
   return `${[

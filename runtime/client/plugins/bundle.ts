@@ -1,17 +1,28 @@
 // Bundles a plugin package and reads its detached signatures. Needs no running node.
 
 import { existsSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, invalidData, refused } from "../../os/errors.ts";
-import { type Bundle, bundlePackage, digestOf, openPackage, refuseOpenBundle } from "../../plugin-host/bundling.ts";
+import {
+  type Bundle,
+  bundlePackage,
+  digestOf,
+  openPackage,
+  PACKED_FILES,
+  type PackageSource,
+  refuseOpenBundle,
+  withWorkspace,
+} from "../../plugin-host/bundling.ts";
 import { MAX_BUNDLE_BYTES } from "../../plugin-host/contracts.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
 export interface PluginBundle extends Bundle {
   readonly source: string;
   readonly version?: string;
+  /** Those that a packed plugin brings along. */
+  readonly signatures?: readonly string[];
 }
 
 export interface SignedBundle {
@@ -23,14 +34,16 @@ export interface BundleOptions {
   /** The file is already a bundle: use its bytes as they are. */
   readonly bundled?: boolean;
   readonly forDebugger?: boolean;
+  /** False: nothing is taken from the npm workspace around the package. */
+  readonly workspace?: boolean;
 }
 
 /** `spec` is a file, a directory, a tarball or the name of an npm package. */
 export function bundlePlugin(
   spec: string,
-  { bundled, forDebugger = false }: BundleOptions = {},
+  { bundled, forDebugger = false, workspace = true }: BundleOptions = {},
 ): Promise<PluginBundle> {
-  return orPluginFailure(bundled ? readBundle(spec) : buildBundle(spec, forDebugger));
+  return orPluginFailure(bundled ? readBundle(spec) : buildBundle(spec, forDebugger, workspace));
 }
 
 /** Converts a PluginError to a SystoleError with the same code. */
@@ -42,15 +55,27 @@ export async function orPluginFailure<Result>(work: Promise<Result>): Promise<Re
   }
 }
 
-async function buildBundle(spec: string, forDebugger: boolean): Promise<PluginBundle> {
+async function buildBundle(spec: string, forDebugger: boolean, workspace: boolean): Promise<PluginBundle> {
   const source = await openPackage(spec, process.cwd());
   try {
     if (source.asksFullTrust === true) throw fullTrustRefusal(spec);
-    const bundle = await bundlePackage(source, forDebugger);
-    return { ...bundle, source: basename(resolve(spec)), ...given({ version: source.version }) };
+    const bundle = await bundlePackage(workspace ? withWorkspace(source) : source, forDebugger);
+    const { npmName, version } = source;
+    const origin = npmName === undefined || version === undefined ? basename(resolve(spec)) : `${npmName}@${version}`;
+    return { ...bundle, source: origin, ...given({ version, signatures: packedSignatures(source) }) };
   } finally {
     source.dispose();
   }
+}
+
+function packedSignatures({ directory, isPacked }: PackageSource): string[] | undefined {
+  const file = join(directory, PACKED_FILES.signature);
+  return isPacked === true && existsSync(file) ? readSignatures([file]) : undefined;
+}
+
+/** The detached signatures, and those of the package. */
+export function signaturesOf({ bundle, signatures }: SignedBundle): string[] {
+  return [...new Set([...signatures, ...(bundle.signatures ?? [])])];
 }
 
 /** Full trust is granted only in a node's configuration file, never through a bundle. */

@@ -5,7 +5,7 @@ import { isLockable, type PluginVersion } from "../../model/records/plugin-lock.
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
-import type { SignedBundle } from "./bundle.ts";
+import { type SignedBundle, signaturesOf } from "./bundle.ts";
 
 /** Evaluating a plugin may take seconds on a busy machine. */
 export const OFFER_TIMEOUT_MS = 30_000;
@@ -13,8 +13,9 @@ export const OFFER_TIMEOUT_MS = 30_000;
 /** The node's description of a bundle. */
 export type Offer = ApiResult<"plugin-offer">;
 
-export async function offerBundle(connection: Connection, { bundle, signatures }: SignedBundle): Promise<Offer> {
-  const bytes = Buffer.from(bundle.bytes).toString("base64");
+export async function offerBundle(connection: Connection, signed: SignedBundle): Promise<Offer> {
+  const bytes = Buffer.from(signed.bundle.bytes).toString("base64");
+  const signatures = signaturesOf(signed);
   const offered = await connection.call("plugin-offer", { bytes, signatures }, { timeoutMs: OFFER_TIMEOUT_MS });
   const { kind, name } = offered.plugin;
   if (!isLockable(kind)) {
@@ -42,11 +43,9 @@ export async function refuseTakenName(connection: Connection, { plugin }: Offer)
   );
 }
 
-export function versionOf(
-  { bundle, signatures }: SignedBundle,
-  { plugin, sha512 }: Offer,
-): Omit<PluginVersion, "grants"> {
-  const { source, version } = bundle;
+export function versionOf(signed: SignedBundle, { plugin, sha512 }: Offer): Omit<PluginVersion, "grants"> {
+  const { source, version } = signed.bundle;
+  const signatures = signaturesOf(signed);
   return {
     sha512,
     api: plugin.api ?? 0,

@@ -48,7 +48,7 @@ export class DropInRefusal extends Error {
 /** `scratch`: a directory of the node that is made and removed here. Rejects with DropInRefusal, or an error of the system. */
 export async function bundleDropIn(path: string, scratch: string, signal: AbortSignal): Promise<DropInBundle> {
   const digest = await digestOfFiles(path, signal);
-  const signatures = await readSignatures(signatureFile(path));
+  const beside = await readSignatures(signatureFile(path));
   await rm(scratch, { recursive: true, force: true });
   await mkdir(join(scratch, "alone"), { recursive: true, mode: 0o700 });
   try {
@@ -62,6 +62,7 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
     // The bundler has just checked these bytes, and no other user can write here.
     markClosed(bytes);
     const source = `${basename(path)} (drop-in ${digest})`;
+    const signatures = [...new Set([...beside, ...(response.signatures ?? [])])].slice(0, MAX_SIGNATURES);
     return { bytes, source, signatures, ...given({ version: response.version }) };
   } finally {
     await rm(scratch, { recursive: true, force: true });
@@ -105,7 +106,11 @@ async function readSignatures(file: string): Promise<string[]> {
 }
 
 const resultSchema = Type.Union([
-  Type.Object({ ok: Type.Literal(true), version: Type.Optional(Type.String()) }),
+  Type.Object({
+    ok: Type.Literal(true),
+    version: Type.Optional(Type.String()),
+    signatures: Type.Optional(Type.Array(Type.String())),
+  }),
   Type.Object({ error: Type.Object({ message: Type.String() }) }),
 ]);
 
@@ -122,6 +127,7 @@ async function runBundler(
     "bundle",
     input,
     output,
+    "--no-workspace",
     "--json",
   ];
   const options = {

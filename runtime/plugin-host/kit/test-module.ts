@@ -5,6 +5,7 @@ import { dirname, join, relative } from "node:path";
 import { strayTimeout } from "../catalogue/manifest.ts";
 import { bundlePackage } from "../package/bundler.ts";
 import { openPackage, type PackageSource } from "../package/source.ts";
+import { withWorkspace } from "../package/workspace.ts";
 import { PluginError } from "../plugin-error.ts";
 import { describeInSandbox } from "../sandbox/describe.ts";
 import { withSandboxGlobals } from "./sandbox-scope.ts";
@@ -26,7 +27,7 @@ async function packageOf(file: string): Promise<PackageSource> {
 
 /** Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that refuses the plugin. */
 export async function testModuleOf(file: string): Promise<string | undefined> {
-  const source = await packageOf(file);
+  const source = withWorkspace(await packageOf(file));
   if (source.asksFullTrust === true) return undefined;
   const textOf = ({ bytes }: { readonly bytes: Uint8Array }): string => Buffer.from(bytes).toString("utf8");
   const text = textOf(await bundlePackage(source));

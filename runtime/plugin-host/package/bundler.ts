@@ -2,14 +2,16 @@
 // The standard APIs are added only if the package uses them.
 
 import { createHash } from "node:crypto";
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { BuildOptions, BuildResult } from "esbuild";
+import { readFileBounded } from "../../os/bounded-read.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { cutSourceMap } from "../sandbox/debugging.ts";
 import { WEB_GLOBALS } from "../sandbox/guest/lockdown.ts";
 import { checkClosed } from "./closed-check.ts";
+import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { buildProblem } from "./own-file.ts";
 import { PROVIDED } from "./provided.ts";
 import { ENTRY_FILE, isDependency, Resolver } from "./resolver.ts";
@@ -31,6 +33,8 @@ export interface BundleOptions {
   readonly allExports?: boolean;
   /** Keeps the node's real globals, for a transport. */
   readonly realGlobals?: boolean;
+  /** Gets the files that went into the bundle, relative to the package. Those that Systole provides begin with `systole:`. */
+  readonly onInputs?: (files: readonly string[]) => void;
 }
 
 interface Needs {
@@ -68,21 +72,34 @@ export async function bundlePackage(
   forDebugger = false,
   options: BundleOptions = {},
 ): Promise<Bundle> {
+  if (source.isPacked === true) return await closedBundle(readPacked(source), source);
+
   const needs = await survey(source, options);
   const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
-  const { outputFiles = [] } = await build(source, new Resolver(source, false), entry, {
+  const { outputFiles = [], metafile } = await build(source, new Resolver(source, false), entry, {
+    metafile: options.onInputs !== undefined,
     ...(needs.standardApis ? { banner: { js: BANNER } } : {}),
     ...(needs.standardApis && options.realGlobals !== true ? { inject: [`${PROVIDED}:standard/globals.ts`] } : {}),
     ...(forDebugger
       ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.directory}/`).href }
       : { sourcemap: "external", minifySyntax: true }),
   });
+  options.onInputs?.(Object.keys(metafile?.outputs[OUTPUT_FILE]?.inputs ?? {}));
+
   const [code = "", map = ""] = [OUTPUT_FILE, `${OUTPUT_FILE}.map`].map(
     (name) => outputFiles.find(({ path }) => basename(path) === name)?.text,
   );
   if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.directory), source);
   const cut = cutSourceMap(code, source.directory);
   return { ...(await closedBundle(cut.code, source)), debugComments: cut.comments };
+}
+
+function readPacked({ directory, entry, shown }: PackageSource): Uint8Array {
+  try {
+    return Uint8Array.from(readFileBounded(join(directory, entry), MAX_BUNDLE_BYTES));
+  } catch (error) {
+    throw new PluginError("plugin-unreadable", `The bundle of plugin ${shown} cannot be read: ${errorText(error)}.`);
+  }
 }
 
 /** Compiles the package's own code alone, to see what it refers to. */
@@ -155,8 +172,8 @@ async function build(
   }
 }
 
-async function closedBundle(code: string, source: PackageSource): Promise<Bundle> {
-  const bytes = new TextEncoder().encode(code);
+async function closedBundle(code: string | Uint8Array, source: PackageSource): Promise<Bundle> {
+  const bytes = typeof code === "string" ? new TextEncoder().encode(code) : code;
   await checkClosed(bytes, `Plugin ${source.shown}`);
   return { bytes, sha512: digestOf(bytes) };
 }

@@ -10,6 +10,7 @@ import { readJson } from "../../compat/json.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
+import { CODE_FILE, hasOnlyBundle, PACKED_FILES } from "./packed.ts";
 import { unpackTarball } from "./tarball.ts";
 
 export interface PackageSource {
@@ -24,6 +25,10 @@ export interface PackageSource {
   readonly asksFullTrust?: boolean;
   /** `directory` is temporary: it was unpacked from a tarball. */
   readonly isUnpacked?: boolean;
+  /** `entry` is a finished bundle: see packed.ts. */
+  readonly isPacked?: boolean;
+  /** Its name in the registry, if it was fetched from there. */
+  readonly npmName?: string;
   /** Removes temporary files. Idempotent. */
   dispose(): void;
 }
@@ -36,7 +41,6 @@ const NPM_TIMEOUT_MS = 120_000;
 const NPM_LINES = 3;
 const NPM_OUTPUT_BYTES = 4 * 1024 * 1024;
 const MAXIMUM_SETTINGS_BYTES = 1024 * 1024;
-const CODE = /\.[cm]?[jt]s$/;
 const TARBALL = /\.(tgz|tar\.gz)$/;
 
 /** The caller must dispose of the result. `shown`: its name in messages. Throws PluginError `plugin-unreadable` (missing) or `plugin-package` (invalid). */
@@ -52,7 +56,7 @@ export async function openPackage(spec: string, base: string, shown = spec): Pro
   }
   return await inScratch(async (scratch) => {
     const tarball = await npmPack(spec, scratch);
-    return unpacked(tarball, spec, scratch);
+    return { ...(await unpacked(tarball, spec, scratch)), npmName: spec.replace(/(?<=.)@.*$/, "") };
   });
 }
 
@@ -63,7 +67,7 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
   }
   if (kind.isDirectory()) return directorySource(path, spec, () => undefined);
   if (TARBALL.test(path)) return inScratch((scratch) => unpacked(path, spec, scratch));
-  if (!CODE.test(path)) {
+  if (!CODE_FILE.test(path)) {
     throw new PluginError(
       "plugin-package",
       `Plugin ${spec} is refused: it is neither a directory, a tarball (.tgz) nor a file of TypeScript or JavaScript.`,
@@ -142,7 +146,7 @@ function directorySource(path: string, spec: string, dispose: () => void): Packa
   const version = settings["version"];
   return {
     directory,
-    entry: entryOf(directory, settings, spec),
+    ...contentOf(directory, settings, spec),
     shown: spec,
     asksFullTrust: asksFullTrust(settings),
     ...(typeof version === "string" && /^[\w.+-]{1,64}$/.test(version) ? { version } : {}),
@@ -180,6 +184,19 @@ function exported(exports: unknown, depth = 0): string | undefined {
     if (found !== undefined) return found;
   }
   return undefined;
+}
+
+function contentOf(
+  directory: string,
+  settings: Record<string, unknown>,
+  spec: string,
+): Pick<PackageSource, "entry" | "isPacked"> {
+  try {
+    return { entry: entryOf(directory, settings, spec) };
+  } catch (error) {
+    if (hasOnlyBundle(directory)) return { entry: PACKED_FILES.bundle, isPacked: true };
+    throw error;
+  }
 }
 
 function entryOf(directory: string, settings: Record<string, unknown>, spec: string): string {

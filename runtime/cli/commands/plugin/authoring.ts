@@ -1,7 +1,8 @@
-// `systole plugin bundle` and `plugin sign`: tools for plugin authors, which need no running node.
+// `systole plugin pack`, `bundle` and `sign`: tools for plugin authors, which need no running node.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { bundlePlugin } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
@@ -17,20 +18,50 @@ export interface SignFlags {
   readonly json?: true;
 }
 
+export interface PackFlags {
+  readonly out?: string;
+  readonly key?: string;
+  readonly prepare?: true;
+  readonly json?: true;
+}
+
+export async function runPack(io: CliIo, options: PackFlags, project: string): Promise<void> {
+  const pack = await import("../../project/pack.ts");
+  const key = options.key === undefined ? undefined : readPrivateKey(options.key);
+  const packed = await pack.packPlugin(project, key?.privateKey);
+  const { manifest, packageName, version, sha512, libraries } = packed;
+  const { kind, name } = manifest;
+
+  const file = options.prepare ? pack.writePackedDirectory(packed) : (options.out ?? pack.tarballName(packed));
+  const bytes = options.prepare ? undefined : await pack.writeTarball(packed, file);
+  const warnings = [...packed.warnings, ...(options.prepare ? pack.dependencyWarnings(packed) : [])];
+
+  const facts = { kind, name, package: packageName, version, sha512, libraries, warnings };
+  const data = { file: resolve(file), ...facts, ...given({ bytes, key: key?.fingerprint }) };
+  const text = [
+    ...warnings.map((warning) => `Warning: ${warning}`),
+    `${file} has the ${kind} ${name} ${version}${libraries.length === 0 ? "" : `, with ${libraries.join(", ")}`}.`,
+    `Its digest is ${sha512}${key === undefined ? "" : `, signed by ${key.fingerprint}`}`,
+  ].join("\n");
+  // Scripts read the standard output of `npm pack`.
+  if (options.prepare && !options.json) io.err(`${text}\n`);
+  else printResult(io, options, data, text);
+}
+
 export async function writeBundle(
   io: CliIo,
-  options: { readonly json?: true },
+  options: { readonly json?: true; readonly workspace?: boolean },
   spec: string,
   file: string,
 ): Promise<void> {
-  const { bytes, sha512, version } = await bundlePlugin(spec);
+  const { bytes, sha512, version, signatures } = await bundlePlugin(spec, options);
   try {
     writeFileSync(file, bytes);
   } catch (error) {
     throw new SystoleError("directory-unwritable", `The bundle cannot be written to ${file}: ${errorText(error)}.`);
   }
   const text = `${file} has the bundle, ${bytes.length} bytes, ${sha512}.`;
-  printResult(io, options, { file, sha512, bytes: bytes.length, ...given({ version }) }, text);
+  printResult(io, options, { file, sha512, bytes: bytes.length, ...given({ version, signatures }) }, text);
 }
 
 export async function signPlugin(io: CliIo, options: SignFlags, spec: string): Promise<void> {

@@ -1,12 +1,12 @@
 // Defines the `systole plugin` commands.
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { changeVerb, commandGroup, nodeVerb, verb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
-import type { SignFlags } from "./authoring.ts";
+import type { PackFlags, SignFlags } from "./authoring.ts";
 import type { PluginFlags } from "./install.ts";
 import { permissionsCommand } from "./permissions.ts";
 
@@ -138,12 +138,24 @@ function verifyCommand(io: CliIo): Command {
 function authorCommands(io: CliIo): Command[] {
   const handlers = () => import("./authoring.ts");
   return [
+    verb("pack", "pack a project into a small tarball, for plugin add or npm publish", [
+      "systole plugin pack ./my-agent",
+      "systole plugin pack ./my-agent --key release-key.pem",
+    ])
+      .argument("[project]", "the directory with its package.json", ".")
+      .option("--out <file>", "where to write it; without it, NAME-VERSION.tgz")
+      .option("--key <file>", "sign it with this Ed25519 private key; the package carries the signature")
+      .addOption(
+        new Option("--prepare", "only write packed/ in the project, as its prepack script does").conflicts("out"),
+      )
+      .action(async (project: string, options: PackFlags) => (await handlers()).runPack(io, options, project)),
     verb("bundle", "write the bundle of a package to a file, to inspect it or to copy it to another machine", [
       "systole plugin bundle ./my-agent my-agent.mjs",
     ])
       .argument("<package>", PACKAGE)
       .argument("<file>", "where to write it")
-      .action(async (spec: string, file: string, options: { json?: true }) =>
+      .option("--no-workspace", "take nothing from the npm workspace around it, as for a drop-in")
+      .action(async (spec: string, file: string, options: { json?: true; workspace: boolean }) =>
         (await handlers()).writeBundle(io, options, spec, file),
       ),
     verb("sign", "sign the bundle of a package with an Ed25519 key, for plugin add --signature", [
