@@ -2,8 +2,9 @@
 
 import type { HttpResponse, TlsOptions } from "../mod.ts";
 import { type Call, currentCall } from "./call.ts";
-import { unsupported } from "./errors.ts";
 import { endToEndHeaders } from "./http/headers.ts";
+import { FETCH } from "./http/option-tables.ts";
+import { checkOptions } from "./options.ts";
 
 /** Standard options, and how the server is to be verified. */
 export interface FetchInit extends RequestInit {
@@ -25,9 +26,7 @@ const BODY_HEADERS = ["content-encoding", "content-language", "content-location"
 
 export async function fetch(input: string | URL | Request, init?: FetchInit): Promise<Response> {
   const call = currentCall("fetch");
-  if (init?.dispatcher !== undefined) {
-    throw unsupported("The option dispatcher of fetch", 'Use the option tls, or import { fetch } from "undici".');
-  }
+  checkOptions("fetch", FETCH, init);
   const request = new Request(input, init);
   const { signal } = request;
   signal.throwIfAborted();
@@ -117,6 +116,7 @@ function toResponse(call: Call, response: HttpResponse, hop: Hop, signal: AbortS
 function withUrl(response: Response, url: URL, redirected: boolean): Response {
   const clone = (): Response => withUrl(Response.prototype.clone.call(response), url, redirected);
   return Object.defineProperties(response, {
+    type: { value: "basic" },
     url: { value: url.href },
     redirected: { value: redirected },
     clone: { value: clone },

@@ -5,7 +5,17 @@ import { EventEmitter } from "node:events";
 import { Readable, Writable } from "node:stream";
 import type { ByteReader, Log } from "../../mod.ts";
 import { unsupported } from "../errors.ts";
+import { SIGNALS } from "../linux-numbers.ts";
+import { reportUnsupported } from "../options.ts";
 import { isClosedInput, type Job, type JobStatus } from "./launch.ts";
+
+/** The exit code that a shell reports for a program that it cannot find. */
+export const NOT_FOUND_EXIT_CODE = 127;
+
+export interface ShellFailure {
+  readonly code: number;
+  readonly stderr: string;
+}
 
 export interface ChildOptions {
   /** Node's option of that name. `inherit` writes output to the log. */
@@ -15,19 +25,17 @@ export interface ChildOptions {
   readonly log: Log;
   /** Runs an emit, and handles an exception of a listener. */
   guard(work: () => void): void;
-  /** Turns a failed capability into the error to emit, or into an exit code. */
-  translate(error: unknown): Error | number;
+  /** Turns a failed capability into the error to emit, or into what a shell would report. */
+  translate(error: unknown): Error | ShellFailure;
 }
 
-const STDIO_MODES: readonly unknown[] = ["pipe", "ignore", "inherit", undefined, null];
+const STDIO_MODES: readonly unknown[] = ["pipe", "overlapped", "ignore", "inherit", undefined, null];
+/** stdin, stdout and stderr. */
+const STANDARD_STREAMS = 3;
 
-const SIGNALS: Readonly<Record<number, string>> = {
-  1: "SIGHUP",
-  2: "SIGINT",
-  3: "SIGQUIT",
-  9: "SIGKILL",
-  15: "SIGTERM",
-};
+function signalName(signal: string | number): string {
+  return Object.keys(SIGNALS).find((name) => SIGNALS[name] === signal) ?? String(signal);
+}
 
 /** The length of an incomplete UTF-8 character at the end. */
 function incompleteBytes(bytes: Uint8Array): number {
@@ -90,9 +98,7 @@ class Output extends Readable {
   }
 }
 
-/** Starting is asynchronous here: `pid` is set when `spawn` is emitted. */
 export class Child extends EventEmitter {
-  pid: number | undefined;
   exitCode: number | null = null;
   signalCode: string | null = null;
   killed = false;
@@ -107,24 +113,40 @@ export class Child extends EventEmitter {
   readonly #options: ChildOptions;
   readonly #stdout = new Output();
   readonly #stderr = new Output();
+  readonly #stdin: Writable;
+  #pid: number | undefined;
   #exited = false;
 
   constructor(start: () => Promise<Job>, options: ChildOptions) {
     super();
     this.#options = options;
     const { stdio } = options;
-    const mode = (index: number): unknown => (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
+    const mode = (index: number): unknown => {
+      const given = (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
+      return given === "overlapped" ? "pipe" : given;
+    };
+    if (Array.isArray(stdio) && stdio.slice(STANDARD_STREAMS).includes("pipe"))
+      reportUnsupported("A fourth pipe in stdio", "Use stdin, stdout and stderr.");
+
     const isPossible = [stdio].flat().every((one) => STDIO_MODES.includes(one));
     this.#job = isPossible
       ? start()
       : Promise.reject(unsupported("This stdio setting", 'Use "pipe", "ignore" or "inherit".'));
-    const input = this.#input();
-    if (mode(0) !== "pipe") input.end();
-    this.stdin = mode(0) === "pipe" ? input : null;
+
+    this.#stdin = this.#input();
+    if (mode(0) !== "pipe") this.#stdin.end();
+    this.stdin = mode(0) === "pipe" ? this.#stdin : null;
     this.stdout = this.#expose(this.#stdout, mode(1));
     this.stderr = this.#expose(this.#stderr, mode(2));
     this.stdio = [this.stdin, this.stdout, this.stderr];
     void this.#supervise();
+  }
+
+  /** Starting is asynchronous here, and undefined would mean that it has failed. */
+  get pid(): number | undefined {
+    if (this.#pid === undefined && !this.#exited)
+      reportUnsupported("The pid of a program that is still starting", "Wait for the event spawn, or for output.");
+    return this.#pid;
   }
 
   /** Signals the process groups of the command, as soon as it has started. */
@@ -132,9 +154,8 @@ export class Child extends EventEmitter {
     if (this.#exited) return false;
     if (signal === 0) return true;
     this.killed = true;
-    const name = typeof signal === "number" ? (SIGNALS[signal] ?? String(signal)) : signal;
     // A failed start is reported by #supervise.
-    this.#job.then((job) => job.kill(name).catch((error: unknown) => this.#report(error)), ignore);
+    this.#job.then((job) => job.kill(signalName(signal)).catch((error: unknown) => this.#report(error)), ignore);
     return true;
   }
 
@@ -172,8 +193,15 @@ export class Child extends EventEmitter {
 
   #report(error: unknown): void {
     const translated = this.#options.translate(error);
-    if (typeof translated === "number") this.exitCode = translated;
-    else this.#emit("error", translated);
+    if (!(translated instanceof Error)) {
+      if (translated.stderr !== "") this.#stderr.push(translated.stderr);
+      this.#exit({ code: translated.code, program: "The command" });
+      return;
+    }
+
+    // As in Node, the exit code of a program that could not be started is the negative number of the error.
+    if (this.#pid === undefined && "errno" in translated) this.exitCode = Number(translated.errno);
+    this.#emit("error", translated);
   }
 
   #exit({ code, signal, program }: JobStatus): void {
@@ -181,6 +209,7 @@ export class Child extends EventEmitter {
     this.program = program;
     this.exitCode = signal === undefined ? code : null;
     this.signalCode = signal ?? null;
+    this.#stdin.destroy();
     this.#emit("exit", this.exitCode, this.signalCode);
     this.#stdout.drain();
     this.#stderr.drain();
@@ -198,7 +227,7 @@ export class Child extends EventEmitter {
     try {
       const job = await this.#job;
       const exited = job.wait().then((ending) => this.#exit(ending));
-      this.pid = job.pid;
+      this.#pid = job.pid;
       this.#emit("spawn");
       const errors = job.stderr.map((reader) => this.#stderr.fill(reader, guard));
       await Promise.all([exited, this.#stdout.fill(job.stdout, guard), ...errors]);
@@ -207,6 +236,7 @@ export class Child extends EventEmitter {
       this.#exited = true;
       // Never a success, even if the program exited with 0: its output is incomplete.
       this.exitCode = null;
+      this.#stdin.destroy();
       this.#report(error);
     }
     signal?.removeEventListener("abort", abort);

@@ -1,6 +1,7 @@
 // `Stats`, `Dirent` and the constants of `node:fs`.
 
-import type { DirectoryEntry, FileStatus, FileType } from "../../mod.ts";
+import type { FileDetails, FileStatus, FileType } from "../../mod.ts";
+import { reportUnsupported } from "../options.ts";
 
 /** The values of Linux. */
 export const constants = {
@@ -9,6 +10,8 @@ export const constants = {
   W_OK: 2,
   R_OK: 4,
   COPYFILE_EXCL: 1,
+  COPYFILE_FICLONE: 2,
+  COPYFILE_FICLONE_FORCE: 4,
   O_RDONLY: 0,
   O_WRONLY: 1,
   O_RDWR: 2,
@@ -78,23 +81,53 @@ class Typed {
   }
 }
 
-/** Has only what the host reports: an invented `dev` or `ino` would be taken for real. */
+const NANOSECONDS_PER_MS = 1_000_000n;
+const NANOSECONDS_PER_SECOND = 1_000_000_000n;
+const COUNTS = ["dev", "ino", "nlink", "rdev", "blksize", "blocks"] as const;
+const TIMES = ["atime", "mtime", "ctime", "birthtime"] as const;
+
+/** Seconds and the rest apart, because a double cannot hold the nanoseconds of a date. */
+function toMilliseconds(ns: bigint): number {
+  return Number(ns / NANOSECONDS_PER_SECOND) * 1e3 + Number(ns % NANOSECONDS_PER_SECOND) / 1e6;
+}
+
+function detailFields(details: FileDetails, isBig: boolean): [name: string, value: unknown][] {
+  const counts = COUNTS.map((name): [string, unknown] => [name, isBig ? BigInt(details[name]) : Number(details[name])]);
+  const times = TIMES.flatMap((name): [string, unknown][] => {
+    const ns = BigInt(details[`${name}Ns`]);
+    const ms = isBig ? ns / NANOSECONDS_PER_MS : toMilliseconds(ns);
+    const exact: [string, unknown][] = isBig ? [[`${name}Ns`, ns]] : [];
+    return [[name, new Date(Math.round(Number(ms)))], [`${name}Ms`, ms], ...exact];
+  });
+  return [...counts, ...times];
+}
+
+/** An invented `dev` would be taken for real, and a missing one equals every other. */
+function unknownField(name: string): PropertyDescriptor {
+  return { get: () => reportUnsupported(`The field ${name} of fs.Stats on this node`, "Upgrade Systole on it.") };
+}
+
 export class Stats extends Typed {
-  readonly size: number;
-  readonly mode: number;
-  uid: number;
-  gid: number;
-  readonly mtimeMs: number;
+  readonly size: number | bigint;
+  readonly mode: number | bigint;
+  uid: number | bigint;
+  gid: number | bigint;
+  readonly mtimeMs: number | bigint;
   readonly mtime: Date;
 
-  constructor(status: FileStatus) {
+  constructor(status: FileStatus, isBig = false) {
     super(status.type);
-    this.size = status.sizeBytes;
-    this.mode = TYPE_BITS[status.type] | status.mode;
-    this.uid = status.uid;
-    this.gid = status.gid;
-    this.mtimeMs = status.modifiedAtMs;
+    const convert = isBig ? BigInt : Number;
+    this.size = convert(status.sizeBytes);
+    this.mode = convert(TYPE_BITS[status.type] | status.mode);
+    this.uid = convert(status.uid);
+    this.gid = convert(status.gid);
+    this.mtimeMs = isBig ? BigInt(Math.floor(status.modifiedAtMs)) : status.modifiedAtMs;
     this.mtime = new Date(status.modifiedAtMs);
+
+    if (status.details !== undefined) Object.assign(this, Object.fromEntries(detailFields(status.details, isBig)));
+    for (const name of [...COUNTS, ...TIMES.flatMap((time) => [time, `${time}Ms`, ...(isBig ? [`${time}Ns`] : [])])])
+      if (!(name in this)) Object.defineProperty(this, name, unknownField(name));
   }
 }
 
@@ -104,7 +137,7 @@ export class Dirent extends Typed {
   /** The older name of `parentPath`. */
   readonly path: string;
 
-  constructor({ name, type }: DirectoryEntry, parentPath: string) {
+  constructor(name: string, type: FileType, parentPath: string) {
     super(type);
     this.name = name;
     this.parentPath = parentPath;

@@ -1,55 +1,121 @@
 // The streams of `node:fs`. They hold no file open: each read or write is one request.
 
 import { Buffer } from "node:buffer";
-import { finished, Readable, Writable } from "node:stream";
+import { errorMonitor } from "node:events";
+import { addAbortSignal, finished, Readable, Writable } from "node:stream";
 import { currentCall, findCall } from "../call.ts";
-import { unsupported } from "../errors.ts";
 import { type Options, type PathLike, readFile, toOptions, writeFile } from "../node/fs-promises.ts";
+import { setImmediate } from "../node/timers.ts";
+import { checkOptions } from "../options.ts";
+import { READ_STREAM, WRITE_STREAM } from "./options.ts";
 
-type StreamOptions = Options & { readonly flags?: string; readonly start?: number; readonly end?: number };
+interface StreamOptions extends Options {
+  readonly flags?: string;
+  readonly start?: number;
+  readonly end?: number;
+  readonly highWaterMark?: number;
+  readonly autoClose?: boolean;
+  readonly emitClose?: boolean;
+}
+
 type Done = (error?: Error | null) => void;
 
 /** The write limit of `ctx.fs`. */
 const PIECE_BYTES = 1024 * 1024;
+/** Node's default. */
+const READ_CHUNK_BYTES = 64 * 1024;
 
-/** Reads the whole file at once. */
-export function createReadStream(path: PathLike, options?: StreamOptions | BufferEncoding): Readable {
-  const { encoding, start = 0, end = Number.POSITIVE_INFINITY }: StreamOptions = toOptions(options);
-  async function* content(): AsyncGenerator<Buffer> {
-    const bytes = Buffer.from(await readFile(path)).subarray(start, end + 1);
-    stream.bytesRead = bytes.length;
-    yield bytes;
+/** The options that the classes of node:stream implement. */
+function baseOptions({ highWaterMark, autoClose = true, emitClose = true }: StreamOptions) {
+  return { highWaterMark, autoDestroy: autoClose, emitClose };
+}
+
+/** Reads its whole file at once. */
+class FileReadStream extends Readable {
+  readonly path: PathLike;
+  bytesRead = 0;
+  #wasOpened = false;
+  readonly #range: readonly [start: number, end: number];
+  #rest: Buffer = Buffer.alloc(0);
+
+  constructor(path: PathLike, options: StreamOptions) {
+    const { encoding, highWaterMark = READ_CHUNK_BYTES, start = 0, end = Number.POSITIVE_INFINITY } = options;
+    super({ ...baseOptions(options), highWaterMark, encoding: encoding ?? undefined });
+    this.path = path;
+    this.#range = [start, end + 1];
+    if (options.signal) addAbortSignal(options.signal, this);
   }
-  const close = (callback?: Done): void => {
-    if (callback !== undefined) finished(stream, callback);
-    stream.destroy();
-  };
-  const readable = Readable.from(content(), { objectMode: false, ...(encoding ? { encoding } : {}) });
-  const stream = Object.assign(readable, { path, bytesRead: 0, close });
-  return stream;
+
+  get pending(): boolean {
+    return !this.#wasOpened || this.destroyed;
+  }
+
+  close(callback?: Done): void {
+    if (callback !== undefined) finished(this, callback);
+    this.destroy();
+  }
+
+  /** An unhandled error event fails the call, not the plugin's process. */
+  override emit(event: string | symbol, ...args: unknown[]): boolean {
+    const emit = (): boolean => super.emit(event, ...args);
+    return findCall()?.emit(emit) ?? emit();
+  }
+
+  override _construct(done: Done): void {
+    readFile(this.path).then((content) => {
+      this.#rest = Buffer.from(content).subarray(...this.#range);
+      this.#wasOpened = true;
+      done();
+      this.emit("open");
+      this.emit("ready");
+    }, done);
+  }
+
+  override _read(size: number): void {
+    const chunk = this.#rest.subarray(0, Math.max(1, size));
+    this.#rest = this.#rest.subarray(chunk.length);
+    this.bytesRead += chunk.length;
+    // In a later turn, or a reader that is not flowing would get several chunks as one.
+    setImmediate(() => this.push(chunk.length === 0 ? null : chunk));
+  }
+}
+
+export function createReadStream(path: PathLike, options?: StreamOptions | BufferEncoding): Readable {
+  checkOptions("fs.createReadStream", READ_STREAM, options);
+  return new FileReadStream(path, toOptions(options));
 }
 
 /** Creates or empties its file at once, as Node does, and then appends. A write is confirmed when its bytes are in the file. */
 class FileWriteStream extends Writable {
   readonly path: PathLike;
   bytesWritten = 0;
-  pending = true;
+  #wasOpened = false;
   readonly #mode: Options["mode"];
+  readonly #isFlushed: boolean;
   readonly #closed = new Promise<void>((resolve) => this.once("close", resolve));
+  /** Also for a stream that emits no `close`. */
+  readonly #failed = new Promise<void>((resolve) => this.once(errorMonitor, () => resolve()));
   /** The latest request. After a failure it stays rejected. */
   #latest: Promise<void>;
 
-  constructor(path: PathLike, { encoding, flags, mode, signal }: StreamOptions) {
-    super({ defaultEncoding: encoding ?? "utf8", ...(signal && { signal }) });
+  constructor(path: PathLike, options: StreamOptions) {
+    const { encoding, flags, mode, flush } = options;
+    super({ ...baseOptions(options), defaultEncoding: encoding ?? "utf8" });
     this.path = path;
     this.#mode = mode;
+    this.#isFlushed = flush === true;
     this.#latest = writeFile(path, "", { flag: flags, mode });
     this.#report((error) => {
       if (error) return void this.destroy(error);
-      this.pending = false;
+      this.#wasOpened = true;
       this.emit("open");
       this.emit("ready");
     });
+    if (options.signal) addAbortSignal(options.signal, this);
+  }
+
+  get pending(): boolean {
+    return !this.#wasOpened || this.destroyed;
   }
 
   close(callback?: () => void): void {
@@ -70,6 +136,7 @@ class FileWriteStream extends Writable {
   }
 
   override _final(done: Done): void {
+    if (this.#isFlushed) this.#latest = this.#latest.then(() => writeFile(this.path, "", { flag: "a", flush: true }));
     this.#report(done);
   }
 
@@ -93,7 +160,7 @@ class FileWriteStream extends Writable {
       () => guarded(done),
       (error: Error) => {
         guarded(() => done(error));
-        return this.#closed;
+        return Promise.race([this.#closed, this.#failed]);
       },
     );
     findCall()?.waitFor(reported);
@@ -108,8 +175,7 @@ function guarded(callback: () => void): void {
 }
 
 export function createWriteStream(path: PathLike, options?: StreamOptions | BufferEncoding): Writable {
-  const given: StreamOptions = toOptions(options);
-  if (given.start !== undefined) throw unsupported("Writing at a position", "Write the whole file.");
+  checkOptions("fs.createWriteStream", WRITE_STREAM, options);
   currentCall("createWriteStream of node:fs");
-  return new FileWriteStream(path, given);
+  return new FileWriteStream(path, toOptions(options));
 }

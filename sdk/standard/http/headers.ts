@@ -10,12 +10,27 @@ export function endToEndHeaders(headers: HeaderPairs): HeaderPairs {
   return headers.filter(([name]) => !HOP_BY_HOP.has(name.toLowerCase()));
 }
 
-/** As `message.headers` has them. */
-export function headerObject(headers: HeaderPairs): Record<string, string | string[]> {
+/** Of these, Node's manual keeps only the first value. */
+const SINGLE_VALUED: ReadonlySet<string> = new Set(
+  `age authorization content-length content-type etag expires from host if-modified-since if-unmodified-since last-modified location max-forwards
+  proxy-authorization referer retry-after server user-agent`.split(/\s+/),
+);
+
+/** As `message.headersDistinct` has them. */
+export function distinctHeaders(headers: HeaderPairs): Record<string, string[]> {
   const grouped = new Map<string, string[]>();
   for (const [name, value] of headers) grouped.set(name, [...(grouped.get(name) ?? []), value]);
+  return Object.fromEntries(grouped);
+}
+
+/** As `message.headers` has them. */
+export function headerObject(headers: HeaderPairs, joinsAll: boolean): Record<string, string | string[]> {
+  const combine = (name: string, values: string[]): string | string[] => {
+    if (name === "set-cookie") return values;
+    return values.slice(0, SINGLE_VALUED.has(name) && !joinsAll ? 1 : undefined).join(name === "cookie" ? "; " : ", ");
+  };
   return Object.fromEntries(
-    [...grouped].map(([name, values]) => [name, name === "set-cookie" ? values : values.join(", ")]),
+    Object.entries(distinctHeaders(headers)).map(([name, values]) => [name, combine(name, values)]),
   );
 }
 

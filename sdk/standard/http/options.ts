@@ -3,11 +3,21 @@
 import { Buffer } from "node:buffer";
 import type { TlsOptions } from "../../mod.ts";
 import { systemError, unsupported } from "../errors.ts";
+import type { RouteOptions } from "../net/options.ts";
 import { hostTlsOptions, type NodeTlsOptions } from "../net/tls-options.ts";
+import { checkOptions, reportUnsupported } from "../options.ts";
+import type { AgentLimits } from "./agent.ts";
+import { AGENT, REQUEST } from "./option-tables.ts";
 
 export type HeaderValue = string | number | readonly string[];
 
-interface NodeRequestOptions extends NodeTlsOptions {
+interface NodeAgent extends AgentLimits {
+  readonly protocol?: string;
+  readonly defaultPort?: number;
+  readonly options?: NodeRequestOptions;
+}
+
+interface NodeRequestOptions extends NodeTlsOptions, RouteOptions {
   readonly protocol?: string | null;
   readonly host?: string | null;
   readonly hostname?: string | null;
@@ -19,7 +29,12 @@ interface NodeRequestOptions extends NodeTlsOptions {
   readonly socketPath?: string;
   readonly timeout?: number;
   readonly signal?: AbortSignal;
-  readonly agent?: { readonly options?: NodeRequestOptions } | boolean | null;
+  readonly agent?: NodeAgent | boolean | null;
+  readonly _defaultAgent?: NodeAgent;
+  readonly defaultPort?: number | string;
+  readonly uniqueHeaders?: readonly (string | readonly string[])[];
+  readonly joinDuplicateHeaders?: boolean;
+  readonly maxHeaderSize?: number;
   readonly checkServerIdentity?: unknown;
   readonly createConnection?: (options: object) => unknown;
 }
@@ -35,8 +50,14 @@ export interface RequestTarget {
   readonly socketPath: string | undefined;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
+  readonly route: RouteOptions;
+  readonly agent: AgentLimits;
+  /** In lower case: the headers whose values are sent in one line. */
+  readonly uniqueHeaders: readonly string[];
+  readonly joinsDuplicateHeaders: boolean;
+  readonly maxHeaderBytes: number | undefined;
   /** The caller's `createConnection`, for an upgrade. */
-  readonly connect: () => unknown;
+  readonly connect: (() => unknown) | undefined;
 }
 
 function optionsOf(argument: unknown): NodeRequestOptions {
@@ -47,23 +68,42 @@ function optionsOf(argument: unknown): NodeRequestOptions {
   return { protocol, hostname, port, path: pathname + search, ...auth };
 }
 
-function headersOf({ headers = {}, auth }: NodeRequestOptions): RequestTarget["headers"] {
+function headersOf({ headers, auth }: NodeRequestOptions): RequestTarget["headers"] {
   const pairs: (readonly [string, HeaderValue])[] = Array.isArray(headers)
-    ? headers.flatMap((name, at) => (at % 2 === 0 ? [[name, headers[at + 1]] as const] : []))
-    : Object.entries(headers);
+    ? headers.flatMap((name, at) => (at % 2 === 0 ? [[name, valuesIn(headers, name)] as const] : []))
+    : Object.entries(headers ?? {});
   return auth ? [["Authorization", `Basic ${Buffer.from(auth).toString("base64")}`], ...pairs] : pairs;
 }
 
-/** `protocol`: that of the module. */
-export function requestTarget(protocol: string, args: readonly unknown[]): RequestTarget {
+/** In a flat list of names and values, a name may repeat. */
+function valuesIn(headers: readonly string[], name: string): string[] {
+  return headers.filter((_, at) => at % 2 === 1 && headers[at - 1]?.toLowerCase() === name.toLowerCase());
+}
+
+function agentOf({ agent, _defaultAgent }: NodeRequestOptions): NodeAgent {
+  const chosen = agent === false ? {} : typeof agent === "object" && agent !== null ? agent : (_defaultAgent ?? {});
+
+  // The host makes the connection, and would silently bypass the proxy.
+  const [what, instead] = [
+    "An HTTP agent that makes its own connections",
+    "Use undici, with a permission for its peer.",
+  ];
+  if ("proxy" in chosen || "connect" in chosen) throw unsupported(what, instead);
+  if ("createConnection" in chosen) reportUnsupported(what, instead);
+  checkOptions("http.Agent", AGENT, chosen.options);
+  return chosen;
+}
+
+/** The protocol is that of the option `_defaultAgent`. */
+export function requestTarget(args: readonly unknown[]): RequestTarget {
   const given: NodeRequestOptions = Object.assign({}, ...args.map(optionsOf));
+  const protocol = given._defaultAgent?.protocol ?? "http:";
   if (given.protocol && given.protocol !== protocol)
     throw systemError("ERR_INVALID_PROTOCOL", `Protocol "${given.protocol}" not supported. Expected "${protocol}"`);
-  const agent = typeof given.agent === "object" ? given.agent : null;
-  // The host makes the connection, and would silently bypass the proxy.
-  if (agent !== null && ("proxy" in agent || "connect" in agent))
-    throw unsupported("An HTTP agent that makes its own connections", "Use undici, with a permission for the proxy.");
-  const options = { ...given, ...definedMembers(agent?.options) };
+  checkOptions("http.request", REQUEST, given);
+
+  const agent = agentOf(given);
+  const options = { ...given, ...definedMembers(agent.options) };
   const isSecure = protocol === "https:";
   if (isSecure && options.checkServerIdentity !== undefined)
     throw unsupported("The option checkServerIdentity of https", "Use servername or ca.");
@@ -71,7 +111,7 @@ export function requestTarget(protocol: string, args: readonly unknown[]): Reque
   return {
     protocol,
     hostname: (given.hostname || given.host || "localhost").replace(/^\[(.*)\]$/, "$1"),
-    port: Number(given.port) || (isSecure ? 443 : 80),
+    port: Number(given.port || given.defaultPort || agent.defaultPort) || (isSecure ? 443 : 80),
     path: given.path || "/",
     method: (given.method || "GET").toUpperCase(),
     headers: headersOf(given),
@@ -79,7 +119,12 @@ export function requestTarget(protocol: string, args: readonly unknown[]): Reque
     socketPath: options.socketPath || undefined,
     timeoutMs: given.timeout ?? options.timeout,
     signal: given.signal,
-    connect: () => given.createConnection?.({ ...options }),
+    route: options,
+    agent,
+    uniqueHeaders: (given.uniqueHeaders ?? []).flat().map((name) => name.toLowerCase()),
+    joinsDuplicateHeaders: given.joinDuplicateHeaders === true,
+    maxHeaderBytes: given.maxHeaderSize,
+    connect: given.createConnection && (() => given.createConnection?.({ ...options })),
   };
 }
 
@@ -91,5 +136,8 @@ export function urlOf({ protocol, hostname, port }: RequestTarget, path: string)
   // Any other form could move the request to another host.
   if (!/^\/[!-\xff]*$/.test(path))
     throw unsupported(`The request path ${JSON.stringify(path)}`, "Begin it with a slash, and escape it.");
+  // The host compares the normalized path with the grants, and sends that.
+  if (/^[^?]*(\/(\.|%2e){1,2}([/?]|$)|\\)|#/i.test(path))
+    reportUnsupported("A request path with a dot segment, a backslash or #", "Normalize it, or use node:net.");
   return `${protocol}//${hostname.includes(":") ? `[${hostname}]` : hostname}:${port}${path}`;
 }

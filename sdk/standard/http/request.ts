@@ -2,15 +2,18 @@
 
 import { Buffer } from "node:buffer";
 import { PassThrough, Writable } from "node:stream";
-import type { HeaderPairs, HttpRequestOptions, HttpResponse } from "../../mod.ts";
+import type { Connection, HeaderPairs, HttpRequestOptions, HttpResponse } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { abortError, systemError, unsupported } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
+import { routeOf } from "../net/options.ts";
 import { Socket } from "../net/socket.ts";
 import { nextTick } from "../node/process.ts";
 import { setImmediate } from "../node/timers.ts";
+import { reportUnsupported } from "../options.ts";
+import { takeTurn } from "./agent.ts";
 import { endToEndHeaders, validateHeaderName, validateHeaderValue } from "./headers.ts";
-import { type HeaderValue, type RequestTarget, urlOf } from "./options.ts";
+import { type HeaderValue, type RequestTarget, requestTarget, urlOf } from "./options.ts";
 import { IncomingMessage } from "./response.ts";
 import { requestUpgrade, type UpgradeResponse } from "./upgrade.ts";
 
@@ -21,10 +24,16 @@ type Done = (error?: Error | null) => void;
 /** A stub for the host's connection: libraries set timeouts on `request.socket`, and destroy it to abort. */
 class RequestSocket extends Socket {
   readonly #request: ClientRequest;
+  /** Known with the response. */
+  details: HttpResponse["details"];
 
   constructor(request: ClientRequest) {
     super();
     this.#request = request;
+  }
+
+  override get endpoints(): Pick<Connection, "local" | "remote"> {
+    return this.details ?? {};
   }
 
   override setTimeout(timeoutMs: number, listener?: () => void): this {
@@ -44,6 +53,7 @@ export class ClientRequest extends Writable {
   readonly host: string;
   readonly protocol: string;
   readonly reusedSocket = false;
+  maxHeadersCount: number | null = null;
   socket: Socket = new RequestSocket(this);
   res: IncomingMessage | null = null;
   aborted = false;
@@ -56,9 +66,14 @@ export class ClientRequest extends Writable {
   /** The body, until it is known whether it comes at once or as a stream. */
   #chunks: Buffer[] = [];
   #stream: PassThrough | undefined;
+  #endTurn: (() => void) | undefined;
 
-  constructor(target: RequestTarget) {
+  constructor(...args: unknown[]) {
     super({ autoDestroy: false });
+    const listener = args.at(-1);
+    if (typeof listener === "function") this.once("response", (response) => listener.call(this, response));
+
+    const target = requestTarget(args);
     this.#target = target;
     this.method = target.method;
     this.path = target.path;
@@ -89,6 +104,10 @@ export class ClientRequest extends Writable {
     validateHeaderValue(name, value);
     this.#headers.set(name.toLowerCase(), [name, value]);
     return this;
+  }
+
+  appendHeader(name: string, value: HeaderValue): this {
+    return this.setHeader(name, [this.getHeader(name) ?? [], value].flat().map(String));
   }
 
   getHeader(name: string): HeaderValue | undefined {
@@ -145,25 +164,46 @@ export class ClientRequest extends Writable {
     );
   }
 
+  #headerLines(): HeaderPairs {
+    const joined = ["cookie", ...this.#target.uniqueHeaders];
+    return [...this.#headers].flatMap(([key, [name, value]]) => {
+      const values = [value].flat().map(String);
+      return (joined.includes(key) ? [values.join("; ")] : values).map((one) => [name, one] as const);
+    });
+  }
+
+  /** Waits until the limits of the agent allow another connection. */
+  async #awaitTurn(url: string): Promise<void> {
+    const { begun, end } = takeTurn(this.#target.agent, new URL(url).origin);
+    const forget = this.#call.onEnd(end);
+    this.#endTurn = () => {
+      forget();
+      end();
+    };
+    await begun;
+  }
+
   async #send(body: HttpRequestOptions["body"]): Promise<HttpResponse> {
-    const headers: HeaderPairs = [...this.#headers.values()].flatMap(([name, value]) =>
-      [value].flat().map((one) => [name, String(one)] as const),
-    );
+    const headers = this.#headerLines();
     const url = urlOf(this.#target, this.path);
     if (this.hasHeader("upgrade") || this.method === "CONNECT") return await this.#upgrade(new URL(url), headers);
-    const { tls, socketPath } = this.#target;
+
+    const { hostname, tls, socketPath, route, connect } = this.#target;
+    if (connect !== undefined)
+      reportUnsupported("The option createConnection of http.request", "Use the option socketPath, or undici.");
+    await this.#awaitTurn(url);
     return await this.#call.context.http.request(url, {
       method: this.method,
       headers: endToEndHeaders(headers),
       signal: this.#controller.signal,
       ...(body && { body }),
       ...(tls && { tls }),
-      ...(socketPath && { socketPath }),
+      ...(socketPath ? { socketPath } : routeOf(this.#call, hostname, route)),
     });
   }
 
   async #upgrade({ host }: URL, headers: HeaderPairs): Promise<UpgradeResponse> {
-    const socket = this.#target.connect();
+    const socket = this.#target.connect?.();
     if (!(socket instanceof Socket))
       throw unsupported("An upgrade without the option createConnection", "Connect with node:net or node:tls.");
     this.socket = socket;
@@ -177,7 +217,14 @@ export class ClientRequest extends Writable {
   #received(response: HttpResponse | UpgradeResponse): void {
     if (this.destroyed) return;
     this.touch();
-    this.res = new IncomingMessage(this.#call, response, this);
+    const { maxHeaderBytes, joinsDuplicateHeaders } = this.#target;
+    if (maxHeaderBytes && response.headers.flat().join("").length > maxHeaderBytes) {
+      this.destroy(systemError("HPE_HEADER_OVERFLOW", "Parse Error: Header overflow"));
+      return;
+    }
+
+    if (this.socket instanceof RequestSocket) this.socket.details = response.details;
+    this.res = new IncomingMessage(this.#call, response, this, joinsDuplicateHeaders);
     if ("rest" in response && response.status === SWITCHING_PROTOCOLS) {
       this.res.complete = true;
       if (!this.emit("upgrade", this.res, this.socket, response.rest)) this.socket.destroy();
@@ -191,6 +238,7 @@ export class ClientRequest extends Writable {
   override _destroy(error: Error | null, done: Done): void {
     this.#idle.set(0);
     this.#stream?.destroy();
+    this.#endTurn?.();
     const { res } = this;
     if (res?.complete !== true) {
       res?.destroy(error ?? systemError("ECONNRESET", "aborted"));

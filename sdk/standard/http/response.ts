@@ -4,7 +4,8 @@ import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import type { HttpResponse } from "../../mod.ts";
 import type { Call } from "../call.ts";
-import { headerObject } from "./headers.ts";
+import { reportUnsupported } from "../options.ts";
+import { distinctHeaders, headerObject } from "./headers.ts";
 
 export interface Exchange {
   readonly socket: unknown;
@@ -14,15 +15,15 @@ export interface Exchange {
 }
 
 export class IncomingMessage extends Readable {
-  readonly httpVersion = "1.1";
-  readonly httpVersionMajor = 1;
-  readonly httpVersionMinor = 1;
+  readonly httpVersion: string;
+  readonly httpVersionMajor: number;
+  readonly httpVersionMinor: number;
+  readonly method = null;
   statusCode: number;
   statusMessage: string;
   headers: Record<string, string | string[]>;
   rawHeaders: string[];
-  trailers = {};
-  rawTrailers = [];
+  headersDistinct: Record<string, string[]>;
   url = "";
   complete = false;
   aborted = false;
@@ -31,7 +32,7 @@ export class IncomingMessage extends Readable {
   readonly #call: Call;
   readonly #response: HttpResponse;
 
-  constructor(call: Call, response: HttpResponse, request: Exchange) {
+  constructor(call: Call, response: HttpResponse, request: Exchange, joinsDuplicateHeaders = false) {
     super();
     this.#call = call;
     this.#response = response;
@@ -39,8 +40,35 @@ export class IncomingMessage extends Readable {
     this.socket = request.socket;
     this.statusCode = response.status;
     this.statusMessage = response.statusText;
-    this.headers = headerObject(response.headers);
-    this.rawHeaders = response.headers.flat();
+
+    const { headers, details } = response;
+    this.headers = headerObject(headers, joinsDuplicateHeaders);
+    this.headersDistinct = distinctHeaders(headers);
+    this.rawHeaders = headers.flatMap(([name, value], at) => [details?.headerNames[at] ?? name, value]);
+    this.httpVersion = details?.version ?? "1.1";
+    [this.httpVersionMajor = 1, this.httpVersionMinor = 1] = this.httpVersion.split(".").map(Number);
+  }
+
+  get connection(): unknown {
+    return this.socket;
+  }
+
+  get trailers(): object {
+    return this.#withoutTrailers({});
+  }
+
+  get trailersDistinct(): object {
+    return this.#withoutTrailers({});
+  }
+
+  get rawTrailers(): string[] {
+    return this.#withoutTrailers([]);
+  }
+
+  /** The host drops trailers. A server announces those that it sends. */
+  #withoutTrailers<Empty>(empty: Empty): Empty {
+    if (this.complete && "trailer" in this.headersDistinct) reportUnsupported("Reading HTTP trailers", "Use undici.");
+    return empty;
   }
 
   setTimeout(timeoutMs: number, listener?: () => void): this {

@@ -1,24 +1,28 @@
 // `net.Server` over `ctx.tcp.listen`. It listens until its call ends.
 
 import { EventEmitter } from "node:events";
-import type { Listener } from "../../mod.ts";
+import type { ServerOpts } from "node:net";
+import type { Connection, Listener } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
-import { unsupported } from "../errors.ts";
 import { nextTick } from "../node/process.ts";
+import { checkOptions, reportUnsupported } from "../options.ts";
 import { familyOf } from "./addresses.ts";
+import { LISTEN, SERVER } from "./options.ts";
 import { connectArguments, Socket, type SocketOptions } from "./socket.ts";
 
 type OnConnection = (socket: Socket) => void;
 
 export class Server extends EventEmitter {
-  readonly #allowHalfOpen: boolean;
+  maxConnections: number | undefined;
+  readonly #options: ServerOpts;
   readonly #sockets = new Set<Socket>();
   #listener: Listener | undefined;
   #closing = false;
 
-  constructor(first?: SocketOptions | OnConnection, second?: OnConnection) {
+  constructor(first?: ServerOpts | OnConnection, second?: OnConnection) {
     super();
-    this.#allowHalfOpen = typeof first === "object" && first.allowHalfOpen === true;
+    checkOptions("net.Server", SERVER, first);
+    this.#options = typeof first === "object" ? { ...first } : {};
     const onConnection = typeof first === "function" ? first : second;
     if (onConnection !== undefined) this.on("connection", onConnection);
   }
@@ -29,10 +33,17 @@ export class Server extends EventEmitter {
 
   listen(...args: unknown[]): this {
     const call = currentCall("server.listen");
-    const { options, listener } = connectArguments(args);
-    if (options.path) throw unsupported("Listening on a Unix socket", "Listen on a TCP port.");
+    const { options, listener }: { options: SocketOptions & { ipv6Only?: boolean }; listener?: () => void } =
+      connectArguments(args);
+    checkOptions("server.listen", LISTEN, options);
+    if (options.host === "::" && options.ipv6Only !== true)
+      reportUnsupported("Listening on :: for IPv4 too", "Set ipv6Only, and listen on 0.0.0.0 with a second server.");
+
     if (listener !== undefined) this.once("listening", listener);
     this.#closing = false;
+    if (options.signal?.aborted === true) this.close();
+    options.signal?.addEventListener("abort", () => call.run(() => this.close()), { once: true });
+
     const local = { address: options.host || "0.0.0.0", port: Number(options.port) || 0 };
     this.#serve(call, call.context.tcp.listen(local)).catch((error: unknown) => {
       if (!call.ended) call.guard(() => this.emit("error", call.networkError(error, { syscall: "listen", ...local })));
@@ -45,16 +56,36 @@ export class Server extends EventEmitter {
     if (this.#closing) return await listener.close();
     this.#listener = listener;
     call.guard(() => this.emit("listening"));
-    for (let connection = await listener.accept(); connection !== undefined; connection = await listener.accept()) {
-      const socket = new Socket({ allowHalfOpen: this.#allowHalfOpen });
-      socket.adopt(call, connection);
-      this.#sockets.add(socket);
-      socket.once("close", () => {
-        this.#sockets.delete(socket);
-        this.#closeWhenIdle();
-      });
-      call.guard(() => this.emit("connection", socket));
+    for (let connection = await listener.accept(); connection !== undefined; connection = await listener.accept())
+      this.#admit(call, connection);
+  }
+
+  #admit(call: Call, connection: Connection): void {
+    const { allowHalfOpen = false, highWaterMark, pauseOnConnect } = this.#options;
+    const socket = new Socket({ allowHalfOpen, highWaterMark });
+    if (pauseOnConnect === true) socket.pause();
+    socket.adopt(call, connection);
+
+    if (this.#sockets.size >= (this.maxConnections ?? Number.POSITIVE_INFINITY)) {
+      const { localAddress, localPort, localFamily, remoteAddress, remotePort, remoteFamily } = socket;
+      socket.destroy();
+      call.guard(() =>
+        this.emit("drop", { localAddress, localPort, localFamily, remoteAddress, remotePort, remoteFamily }),
+      );
+      return;
     }
+
+    this.#sockets.add(socket);
+    socket.once("close", () => {
+      this.#sockets.delete(socket);
+      this.#closeWhenIdle();
+    });
+    call.guard(() => this.emit("connection", socket));
+  }
+
+  getConnections(callback: (error: null, count: number) => void): this {
+    nextTick(callback, null, this.#sockets.size);
+    return this;
   }
 
   close(done?: () => void): this {

@@ -3,14 +3,17 @@
 
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
-import { AgentError, type Connection } from "../../mod.ts";
+import { AgentError, type Connection, type TcpPeer } from "../../mod.ts";
 import { type Call, currentCall, findCall } from "../call.ts";
 import { abortError, systemError } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
 import { setImmediate } from "../node/timers.ts";
-import { familyOf } from "./addresses.ts";
+import { checkOptions, reportUnsupported } from "../options.ts";
+import { familyOf, isIP } from "./addresses.ts";
+import { CONNECT, type RouteOptions, routeOf, SOCKET } from "./options.ts";
 
-export interface SocketOptions {
+export interface SocketOptions extends RouteOptions {
+  readonly highWaterMark?: number | undefined;
   readonly allowHalfOpen?: boolean;
   readonly signal?: AbortSignal;
   readonly host?: string | undefined;
@@ -42,6 +45,12 @@ export function connectArguments(args: readonly unknown[]): { options: SocketOpt
   return { options: { ...options, port: Number(first), host }, ...listener };
 }
 
+/** The peer of a TCP connection, for `ctx`. */
+export function peerOf(call: Call, options: SocketOptions): TcpPeer {
+  const host = options.host || "localhost";
+  return { host, port: Number(options.port), ...routeOf(call, host, options) };
+}
+
 function sharedClientError(): AgentError {
   return new AgentError(
     "generic",
@@ -52,8 +61,9 @@ function sharedClientError(): AgentError {
 export class Socket extends Duplex {
   connecting = false;
   bytesRead = 0;
-  bytesWritten = 0;
   timeout: number | undefined;
+  #sentBytes = 0;
+  #isResolving = false;
   #call: Call | undefined;
   #channel: Channel | undefined;
   /** Callbacks that wait for the connection. */
@@ -61,7 +71,8 @@ export class Socket extends Duplex {
   readonly #idle = new IdleTimer(() => this.emit("timeout"));
 
   constructor(options: SocketOptions = {}) {
-    super({ allowHalfOpen: options.allowHalfOpen ?? false });
+    super({ allowHalfOpen: options.allowHalfOpen ?? false, highWaterMark: options.highWaterMark });
+    checkOptions("net.Socket", SOCKET, options);
     const { signal } = options;
     if (signal === undefined) return;
     const abort = (): void => void this.destroy(abortError(signal));
@@ -72,13 +83,15 @@ export class Socket extends Duplex {
 
   connect(...args: unknown[]): this {
     const { options, listener } = connectArguments(args);
+    checkOptions("net.connect", CONNECT, options);
     if (listener !== undefined) this.once("connect", listener);
     if (options.timeout !== undefined) this.setTimeout(options.timeout);
     const call = currentCall("net.connect");
     const { path, host, port } = options;
     const { tcp, unix } = call.context;
-    const opening = path ? unix.connect(path) : tcp.connect({ host: host || "localhost", port: Number(port) });
-    return this.open(call, opening, path ? { address: path } : { address: host, port });
+    const opening = path ? unix.connect(path) : tcp.connect(peerOf(call, options));
+    this.#isResolving = !path && isIP(host ?? "") === 0;
+    return this.open(call, opening, path ? { address: path } : { address: host, port: Number(port) });
   }
 
   /** Adopts the connection once it is established. `details` describe the peer in an error. */
@@ -175,8 +188,11 @@ export class Socket extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: Done): void {
-    this.bytesWritten += chunk.length;
-    this.#send((connection) => (chunk.length === 0 ? Promise.resolve() : connection.write(chunk)), done);
+    const count: Done = (error) => {
+      this.#sentBytes += chunk.length;
+      done(error);
+    };
+    this.#send((connection) => (chunk.length === 0 ? Promise.resolve() : connection.write(chunk)), count);
   }
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: Done): void {
@@ -230,10 +246,11 @@ export class Socket extends Duplex {
   }
 
   resetAndDestroy(): this {
+    reportUnsupported("resetAndDestroy of a socket", "Use destroy, which closes the connection in the usual way.");
     return this.destroy();
   }
 
-  /** The host always disables Nagle's algorithm, and a connection is too short-lived for keepalive. */
+  /** No effect, like the options of these names. */
   setNoDelay(): this {
     return this;
   }
@@ -251,12 +268,35 @@ export class Socket extends Duplex {
   }
 
   address(): object {
-    const local = this.#channel?.connection.local;
+    const local = this.endpoints.local;
     return local === undefined ? {} : { ...local, family: familyOf(local.address) };
   }
 
+  /** Including those that wait to be sent. */
+  get bytesWritten(): number {
+    return this.#sentBytes + this.writableLength;
+  }
+
+  get bufferSize(): number | undefined {
+    return this.destroyed ? undefined : this.writableLength;
+  }
+
+  get autoSelectFamilyAttemptedAddresses(): undefined {
+    if (this.#isResolving) reportUnsupported("autoSelectFamilyAttemptedAddresses of a socket", "Read remoteAddress.");
+    return undefined;
+  }
+
+  /** The ends of the connection. */
+  get endpoints(): Pick<Connection, "local" | "remote"> {
+    return this.#channel?.connection ?? {};
+  }
+
+  get localFamily(): string | undefined {
+    return this.localAddress === undefined ? undefined : familyOf(this.localAddress);
+  }
+
   get pending(): boolean {
-    return this.#channel === undefined;
+    return this.#channel === undefined || this.destroyed;
   }
 
   get readyState(): string {
@@ -266,19 +306,19 @@ export class Socket extends Duplex {
   }
 
   get localAddress(): string | undefined {
-    return this.#channel?.connection.local?.address;
+    return this.endpoints.local?.address;
   }
 
   get localPort(): number | undefined {
-    return this.#channel?.connection.local?.port;
+    return this.endpoints.local?.port;
   }
 
   get remoteAddress(): string | undefined {
-    return this.#channel?.connection.remote?.address;
+    return this.endpoints.remote?.address;
   }
 
   get remotePort(): number | undefined {
-    return this.#channel?.connection.remote?.port;
+    return this.endpoints.remote?.port;
   }
 
   get remoteFamily(): string | undefined {

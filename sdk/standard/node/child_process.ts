@@ -1,27 +1,13 @@
 // `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are read as `$` reads them, and a denial fails the call.
 
 import { Buffer } from "node:buffer";
-import { fileURLToPath } from "node:url";
 import { isAgentError } from "../../mod.ts";
-import { currentCall } from "../call.ts";
-import { Child } from "../commands/child.ts";
-import { definedVariables, launch, type Plan, planCommand } from "../commands/launch.ts";
+import { type Call, currentCall } from "../call.ts";
+import { Child, NOT_FOUND_EXIT_CODE, type ShellFailure } from "../commands/child.ts";
+import { launch, type Plan, planCommand } from "../commands/launch.ts";
+import { CHILD_PROCESS, type ChildProcessOptions as Options, programOptions } from "../commands/options.ts";
 import { systemError, toSystemError, unsupported } from "../errors.ts";
-
-interface Options {
-  readonly cwd?: string | URL;
-  readonly env?: Readonly<Record<string, unknown>>;
-  readonly shell?: boolean | string;
-  readonly stdio?: unknown;
-  readonly signal?: AbortSignal;
-  readonly timeout?: number;
-  readonly killSignal?: string | number;
-  readonly encoding?: string | null;
-  readonly maxBuffer?: number;
-  readonly uid?: number;
-  readonly gid?: number;
-  readonly detached?: boolean;
-}
+import { checkOptions, keepsEarlierBehaviour } from "../options.ts";
 
 type Output = string | Buffer;
 type Callback = (error: Error | null, stdout: Output, stderr: Output) => void;
@@ -29,6 +15,7 @@ type Rest = readonly (readonly string[] | Options | Callback | null | undefined)
 
 /** Node's default. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
+const NOT_EXECUTABLE_EXIT_CODE = 126;
 
 /** Arguments, options and callback are all optional. */
 function sort(rest: Rest) {
@@ -37,63 +24,85 @@ function sort(rest: Rest) {
   return { args: args.map(String), options: options ?? {}, callback: rest.find((one) => typeof one === "function") };
 }
 
+/** A shell would have started, and reported these by its exit code. */
+function asShellFailure(error: unknown): ShellFailure | undefined {
+  if (!isAgentError(error) || error.denied === true) return undefined;
+  const isNotExecutable = error.code === "privileges" && error.systemCode === "EACCES";
+  if (error.code !== "not-installed" && !isNotExecutable) return undefined;
+
+  const difference = "With a shell, Node.js reports a program that cannot be started by the exit code 126 or 127.";
+  if (keepsEarlierBehaviour(difference)) return undefined;
+  return { code: isNotExecutable ? NOT_EXECUTABLE_EXIT_CODE : NOT_FOUND_EXIT_CODE, stderr: `${error.message}\n` };
+}
+
+function startError(call: Call, error: unknown, program: string, args: readonly string[]): Error {
+  if (isAgentError(error) && error.denied === true) call.fail(error);
+  const details = { syscall: `spawn ${program}`, path: program, spawnargs: args };
+  if (!isAgentError(error) || error.code !== "not-installed") return toSystemError(error, details);
+  return systemError("ENOENT", error.message, { ...details, cause: error });
+}
+
 export function spawn(program: string, ...rest: Rest): Child {
   const { args, options } = sort(rest);
   const call = currentCall("node:child_process");
-  if ((options.uid ?? options.gid) !== undefined)
-    throw unsupported("Running a program by uid or gid", "Use the option `user` of ctx.run or $.");
-  if (options.detached === true) throw unsupported("A detached process", "Use ctx.daemon.");
-  const plan: Plan = options.shell ? planCommand([[program, ...args].join(" ")]) : { pipeline: [[program, ...args]] };
-  const { cwd, env = {}, stdio, signal, killSignal, timeout = 0 } = options;
-  const directory = cwd === undefined ? {} : { directory: typeof cwd === "string" ? cwd : fileURLToPath(cwd) };
-  const child = new Child(() => launch(call.context, plan, { env: definedVariables(env), ...directory }), {
+  checkOptions("node:child_process", CHILD_PROCESS, options);
+  const { shell, stdio, signal, killSignal, timeout = 0 } = options;
+  const command = [program, ...args].join(" ");
+  const plan: Plan = shell ? planCommand([command]) : { pipeline: [[program, ...args]] };
+  const how = programOptions(call, options);
+
+  const child = new Child(() => launch(call.context, plan, how), {
     stdio,
     signal,
     killSignal,
     log: call.context.log,
     guard: (work) => call.ended || call.guard(work),
-    translate(error) {
-      if (isAgentError(error) && error.denied === true) call.fail(error);
-      const details = { syscall: `spawn ${program}`, path: program, spawnargs: args };
-      if (!isAgentError(error) || error.code !== "not-installed") return toSystemError(error, details);
-      return systemError("ENOENT", error.message, { ...details, cause: error });
-    },
+    translate: (error) => (shell ? asShellFailure(error) : undefined) ?? startError(call, error, program, args),
   });
   if (timeout > 0) {
     const timer = setTimeout(() => child.kill(killSignal), timeout);
     child.once("close", () => clearTimeout(timer));
   }
-  return child;
+
+  const spawnargs = shell ? [shell === true ? "/bin/sh" : shell, "-c", command] : [program, ...args];
+  return Object.assign(child, { spawnfile: spawnargs[0], spawnargs });
 }
 
-/** Collects the output of a child, and calls back as `execFile` does. */
-function collect(child: Child, options: Options, callback: Callback | undefined): void {
-  const { maxBuffer = MAX_BUFFER_BYTES, encoding = "utf8" } = options;
+/** Collects the output of a child, and calls back as `execFile` does. `cmd`: the command line, for the error. */
+function collect(child: Child, cmd: string, options: Options, callback: Callback | undefined): void {
+  const { maxBuffer = MAX_BUFFER_BYTES, encoding: wanted = "utf8" } = options;
+  const encoding = wanted !== null && Buffer.isEncoding(wanted) ? wanted : undefined;
+
   let failure: Error | undefined;
   const [stdout, stderr] = [child.stdout, child.stderr].map((stream) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    stream?.on("data", (chunk: Buffer) => {
+    if (encoding !== undefined) stream?.setEncoding(encoding);
+    stream?.on("data", (data: Output) => {
+      const chunk = typeof data === "string" ? Buffer.from(data, encoding) : data;
       if (bytes < maxBuffer) chunks.push(chunk.subarray(0, maxBuffer - bytes));
       bytes += chunk.length;
       if (bytes <= maxBuffer || failure !== undefined) return;
-      failure = systemError("ERR_CHILD_PROCESS_STDIO_MAXBUFFER", `The output is longer than maxBuffer (${maxBuffer}).`);
+      const tooLong = new RangeError(`The output is longer than maxBuffer (${maxBuffer}).`);
+      failure = Object.assign(tooLong, { code: "ERR_CHILD_PROCESS_STDIO_MAXBUFFER" });
       child.kill(options.killSignal);
     });
     return chunks;
   });
+
   const decode = (chunks: Buffer[] = []): Output =>
-    encoding !== null && Buffer.isEncoding(encoding) ? Buffer.concat(chunks).toString(encoding) : Buffer.concat(chunks);
+    encoding === undefined ? Buffer.concat(chunks) : Buffer.concat(chunks).toString(encoding);
   child.on("error", (error: Error) => {
     failure ??= error;
   });
   child.once("close", (code: number | null, signal: string | null) => {
     if (code !== 0 && failure === undefined) {
+      // Without the arguments, which may be secret.
       const how = signal === null ? `exit code ${code}` : signal;
       const message = `Command failed: ${child.program} (${how})\n${Buffer.concat(stderr ?? [])}`.trimEnd();
       failure = Object.assign(new Error(message), { code, signal, killed: child.killed });
     }
-    callback?.(failure ?? null, decode(stdout), decode(stderr));
+    callback?.(failure === undefined ? null : Object.assign(failure, { cmd }), decode(stdout), decode(stderr));
   });
 }
 
@@ -113,13 +122,13 @@ function promisifiable(start: (program: string, ...rest: Rest) => Child) {
 export const execFile = promisifiable((program, ...rest) => {
   const { args, options, callback } = sort(rest);
   const child = spawn(program, args, { ...options, stdio: "pipe" });
-  collect(child, options, callback);
+  collect(child, [program, ...args].join(" "), options, callback);
   return child;
 });
 
 export const exec = promisifiable((command, ...rest) => {
   const { options, callback } = sort(rest);
-  return execFile(command, { ...options, shell: true }, callback);
+  return execFile(command, { ...options, shell: options.shell || true }, callback);
 });
 
 const refused = (name: string, instead: string) => (): never => {

@@ -1,16 +1,17 @@
-// `node:fs/promises` over `ctx.fs`. A denial is EACCES and does not fail the call: libraries probe for files that they can do without.
+// `node:fs/promises` over `ctx.fs`.
 
 import { Buffer } from "node:buffer";
-import { join, relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
-import type { FileReader, FileWriter } from "../../mod.ts";
+import { dirname, join, relative } from "node:path";
 import { currentCall } from "../call.ts";
-import { systemError, toSystemError, unsupported } from "../errors.ts";
+import { abortError, systemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
-import { homedir } from "./os.ts";
+import { change, codeOf, isAlwaysMissing, type PathLike, perform, toPath } from "../files/operation.ts";
+import { READ_FILE, WRITE_FILE } from "../files/options.ts";
+import { rm, rmdir, unlink } from "../files/removal.ts";
+import { checkOptions, isSupportedByNode, reportUnsupported } from "../options.ts";
 
-export type PathLike = string | URL | Uint8Array;
-type Files = FileReader & FileWriter;
+export type { PathLike };
+
 type Mode = number | string;
 type Chunk = string | ArrayBufferView;
 type Data = Chunk | Iterable<Chunk> | AsyncIterable<Chunk>;
@@ -20,21 +21,19 @@ export interface Options {
   readonly flag?: string | undefined;
   readonly mode?: Mode | undefined;
   readonly recursive?: boolean;
-  readonly force?: boolean;
+  readonly flush?: boolean | undefined;
+  readonly bigint?: boolean;
   readonly withFileTypes?: boolean;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 export type OptionsOrEncoding = Options | BufferEncoding | null | undefined;
 
+/** For the names of files. */
+type NameEncoding = BufferEncoding | "buffer";
+type NameOptions = Omit<Options, "encoding"> & { readonly encoding?: NameEncoding | null | undefined };
+
 /** Libraries ask for 0o666 and 0o777, and count on the usual umask. */
 const UMASK = 0o022;
-
-function toPath(path: PathLike): string {
-  if (typeof path === "string") return resolve("/", path);
-  if (path instanceof URL) return fileURLToPath(path);
-  if (path instanceof Uint8Array) return resolve("/", Buffer.from(path).toString());
-  throw systemError("ERR_INVALID_ARG_TYPE", `A path must be a string, a Buffer or a URL, not ${typeof path}.`);
-}
 
 export function toOptions(options: OptionsOrEncoding): Options {
   return typeof options === "string" ? { encoding: options } : (options ?? {});
@@ -48,37 +47,22 @@ function creationMode(mode: Mode | undefined): { readonly mode?: number } {
   return mode === undefined ? {} : { mode: toMode(mode) & ~UMASK };
 }
 
-/** Libraries probe the home directory for their settings. A plugin has none, and each probe would be reported as a denial. */
-function isAlwaysMissing(path: string): boolean {
-  return path === "" || `${path}/`.startsWith(`${homedir()}/`);
+function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw abortError(signal);
 }
 
-/** Runs one operation, with errors as Node reports them. An `undefined` result is a missing file. */
-async function perform<Result>(
-  syscall: string,
-  given: PathLike,
-  operation: (files: Files, path: string) => Promise<Result | undefined>,
-): Promise<Result> {
-  // An empty path would resolve to the root directory.
-  const path = given === "" ? given : toPath(given);
-  let result: Result | undefined;
-  try {
-    if (!isAlwaysMissing(path)) result = await operation(currentCall("node:fs").context.fs, path);
-  } catch (error) {
-    throw toSystemError(error, { syscall, path });
-  }
-  if (result !== undefined) return result;
-  throw systemError("ENOENT", `ENOENT: no such file or directory, ${syscall} '${path}'`, { errno: -2, syscall, path });
-}
-
-async function change(syscall: string, path: PathLike, operation: (files: Files, path: string) => Promise<void>) {
-  await perform(syscall, path, (files, absolute) => operation(files, absolute).then(() => true));
+function encodeName(name: string, options: NameOptions | NameEncoding | null | undefined): string | Buffer {
+  const encoding = (typeof options === "string" ? options : options?.encoding) ?? "utf8";
+  return encoding === "buffer" ? Buffer.from(name) : Buffer.from(name).toString(encoding);
 }
 
 export async function readFile(path: PathLike, options?: OptionsOrEncoding): Promise<string | Buffer> {
+  checkOptions("fs.readFile", READ_FILE, options);
   const { encoding, signal } = toOptions(options);
-  signal?.throwIfAborted();
+  throwIfAborted(signal);
+
   const bytes = Buffer.from(await perform("open", path, (files, absolute) => files.readBytes(absolute)));
+  throwIfAborted(signal);
   return encoding ? bytes.toString(encoding) : bytes;
 }
 
@@ -91,12 +75,18 @@ async function toBytes(data: Data, encoding: BufferEncoding): Promise<Buffer> {
 }
 
 export async function writeFile(path: PathLike, data: Data, options?: OptionsOrEncoding): Promise<void> {
-  const { encoding, flag = "w", mode, signal } = toOptions(options);
+  checkOptions("fs.writeFile", WRITE_FILE, options);
+  const { encoding, flag = "w", mode, signal, flush } = toOptions(options);
   if (!/^[wa][xs]?\+?$/.test(flag)) throw unsupported(`Writing with the flag ${flag}`, "Use w, wx, a or ax.");
   const bytes = await toBytes(data, encoding ?? "utf8");
-  signal?.throwIfAborted();
+  throwIfAborted(signal);
+
+  const isFlushed =
+    (flush === true || flag.includes("s")) && isSupportedByNode(currentCall("node:fs"), "Flushing a file");
   const how = { append: flag.startsWith("a"), exclusive: flag.includes("x"), preserve: true, ...creationMode(mode) };
-  await change("open", path, (files, absolute) => files.writeBytes(absolute, bytes, how));
+  await change("open", path, (files, absolute) =>
+    files.writeBytes(absolute, bytes, isFlushed ? { ...how, flush: true } : how),
+  );
 }
 
 export function appendFile(path: PathLike, data: Data, options?: OptionsOrEncoding): Promise<void> {
@@ -107,26 +97,29 @@ export function appendFile(path: PathLike, data: Data, options?: OptionsOrEncodi
 /** Links to directories are not followed. */
 async function listEntries(path: PathLike, recursive: boolean): Promise<Dirent[]> {
   const listed = await perform("scandir", path, (files, absolute) => files.list(absolute));
-  const entries = listed.map((entry) => new Dirent(entry, toPath(path)));
+  const entries = listed.map(({ name, type }) => new Dirent(name, type, toPath(path)));
   for (const directory of recursive ? entries.filter((entry) => entry.isDirectory()) : [])
     entries.push(...(await listEntries(join(directory.parentPath, directory.name), true)));
   return entries;
 }
 
-export async function readdir(path: PathLike, options?: OptionsOrEncoding): Promise<string[] | Dirent[]> {
-  const { recursive = false, withFileTypes = false } = toOptions(options);
+export async function readdir(path: PathLike, options?: NameOptions | NameEncoding | null): Promise<unknown[]> {
+  const { recursive = false, withFileTypes = false }: NameOptions = typeof options === "object" ? { ...options } : {};
   const entries = await listEntries(path, recursive);
-  return withFileTypes
-    ? entries
-    : entries.map(({ parentPath, name }) => relative(toPath(path), join(parentPath, name)));
+  return entries.map((entry) =>
+    withFileTypes
+      ? Object.assign(entry, { name: encodeName(entry.name, options) })
+      : encodeName(relative(toPath(path), join(entry.parentPath, entry.name)), options),
+  );
 }
 
-export async function stat(path: PathLike): Promise<Stats> {
-  return new Stats(await perform("stat", path, (files, absolute) => files.stat(absolute)));
+export async function stat(path: PathLike, options?: Options): Promise<Stats> {
+  return new Stats(await perform("stat", path, (files, absolute) => files.stat(absolute)), options?.bigint);
 }
 
-export async function lstat(path: PathLike): Promise<Stats> {
-  return new Stats(await perform("lstat", path, (files, absolute) => files.stat(absolute, { followLinks: false })));
+export async function lstat(path: PathLike, options?: Options): Promise<Stats> {
+  const status = await perform("lstat", path, (files, absolute) => files.stat(absolute, { followLinks: false }));
+  return new Stats(status, options?.bigint);
 }
 
 /** Whether a write would succeed cannot be known without writing, so W_OK is refused. */
@@ -134,47 +127,53 @@ export async function access(path: PathLike, mode = constants.F_OK): Promise<voi
   if ((mode & constants.W_OK) !== 0) throw unsupported("access with W_OK", "Write, and handle the error.");
   const status = await perform("access", path, (files, absolute) => files.stat(absolute));
   if ((mode & constants.X_OK) !== 0 && (status.mode & 0o111) === 0)
-    throw systemError("EACCES", `EACCES: permission denied, access '${toPath(path)}'`, { path: toPath(path) });
+    throw systemError("EACCES", `EACCES: permission denied, access '${toPath(path)}'`, {
+      syscall: "access",
+      path: toPath(path),
+    });
 }
 
-export async function mkdir(path: PathLike, options?: Options | Mode | null): Promise<void> {
+/** With `recursive`, resolves with the first directory that it has made. */
+export async function mkdir(path: PathLike, options?: Options | Mode | null): Promise<string | undefined> {
   const { mode, recursive = false }: Options = typeof options === "object" ? (options ?? {}) : { mode: options };
-  await change("mkdir", path, (files, absolute) => files.makeDirectory(absolute, { recursive, ...creationMode(mode) }));
+  const make = (mayExist: boolean): Promise<void> =>
+    change("mkdir", path, (files, absolute) =>
+      files.makeDirectory(absolute, { recursive: mayExist, ...creationMode(mode) }),
+    );
+
+  try {
+    await make(false);
+    return recursive ? toPath(path) : undefined;
+  } catch (error) {
+    const isMissing = codeOf(error) === "ENOENT" && path !== "" && !isAlwaysMissing(toPath(path));
+    if (!recursive || (!isMissing && codeOf(error) !== "EEXIST")) throw error;
+
+    const first = isMissing ? await mkdir(dirname(toPath(path)), { mode, recursive }) : undefined;
+    await make(true);
+    return isMissing ? (first ?? toPath(path)) : undefined;
+  }
 }
 
-export async function mkdtemp(prefix: string): Promise<string> {
+export async function mkdtemp(prefix: string, options?: NameOptions | NameEncoding | null): Promise<string | Buffer> {
   const path = prefix + crypto.randomUUID().slice(0, 6);
   await mkdir(path);
-  return path;
-}
-
-/** A missing file is no error: detecting it would need read permission. */
-export function unlink(path: PathLike): Promise<void> {
-  return change("unlink", path, (files, absolute) => files.remove(absolute));
-}
-
-export function rmdir(path: PathLike, options?: Options): Promise<void> {
-  if (options?.recursive === true) return rm(path, options);
-  return change("rmdir", path, (files, absolute) => files.removeDirectory(absolute));
-}
-
-export async function rm(path: PathLike, options?: Options): Promise<void> {
-  if (options?.recursive !== true) return await unlink(path);
-  await change("rm", path, async (files, absolute) => {
-    const status = await files.stat(absolute, { followLinks: false });
-    if (status?.type === "directory") await removeTree(files, absolute);
-    else await files.remove(absolute);
-  });
-}
-
-async function removeTree(files: Files, directory: string): Promise<void> {
-  for (const { name, type } of (await files.list(directory)) ?? [])
-    await (type === "directory" ? removeTree(files, join(directory, name)) : files.remove(join(directory, name)));
-  await files.removeDirectory(directory);
+  return encodeName(path, options);
 }
 
 export function rename(from: PathLike, to: PathLike): Promise<void> {
-  return change("rename", from, (files, absolute) => files.rename(absolute, toPath(to)));
+  return change("rename", from, (files, absolute) => files.rename(absolute, toPath(to)), { dest: `${to}` });
+}
+
+/** -1 leaves the owner or the group as it is. */
+export function chown(path: PathLike, uid: number, gid: number): Promise<void> {
+  if (typeof uid !== "number" || typeof gid !== "number")
+    return Promise.reject(systemError("ERR_INVALID_ARG_TYPE", "The uid and the gid must be numbers."));
+
+  const owner = { ...(uid === -1 ? {} : { user: uid }), ...(gid === -1 ? {} : { group: gid }) };
+  return change("chown", path, async (files, absolute) => {
+    if (files.chown === undefined) throw unsupported("chown on this node", "Upgrade Systole on it.");
+    await files.chown(absolute, owner);
+  });
 }
 
 export function chmod(path: PathLike, mode: Mode): Promise<void> {
@@ -183,9 +182,14 @@ export function chmod(path: PathLike, mode: Mode): Promise<void> {
 }
 
 export async function copyFile(from: PathLike, to: PathLike, flags = 0): Promise<void> {
-  const { mode } = await stat(from);
+  if ((flags & constants.COPYFILE_FICLONE_FORCE) !== 0)
+    reportUnsupported("COPYFILE_FICLONE_FORCE", "Run cp --reflink.");
+  const mode = Number((await stat(from)).mode) & 0o777;
   const flag = (flags & constants.COPYFILE_EXCL) === 0 ? "w" : "wx";
-  await writeFile(to, await readFile(from), { mode: mode & 0o777, flag });
+
+  await writeFile(to, await readFile(from), { mode, flag });
+  // Earlier releases left an existing file its mode.
+  if (currentCall("node:fs").isStrict) await chmod(to, mode);
 }
 
 const refused = (name: string, instead: string) => (): Promise<never> =>
@@ -196,7 +200,6 @@ export const open = refused("open", "Use readFile, writeFile or appendFile.");
 export const opendir = refused("opendir", "Use readdir.");
 export const watch = refused("watch", "Read the file in each monitor.");
 export const cp = byProgram("cp", "cp");
-export const chown = byProgram("chown", "chown");
 export const lchown = byProgram("lchown", "chown");
 export const link = byProgram("link", "ln");
 export const symlink = byProgram("symlink", "ln");
@@ -206,7 +209,7 @@ export const statfs = byProgram("statfs", "df");
 export const truncate = byProgram("truncate", "truncate");
 export const utimes = byProgram("utimes", "touch");
 export const lutimes = byProgram("lutimes", "touch");
-export { constants };
+export { constants, rm, rmdir, unlink };
 
 export default {
   readFile,

@@ -7,7 +7,7 @@ import { ClientRequest } from "../http/request.ts";
 import { IncomingMessage } from "../http/response.ts";
 import { STATUS_CODES } from "../http/status-codes.ts";
 
-export const { request, get } = clientFunctions("http:");
+export const { request, get } = clientFunctions((): object => http.globalAgent);
 export const Agent = agentConstructor("http:", 80);
 export const globalAgent: object = Reflect.construct(Agent, []);
 export const METHODS = ["CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "TRACE"];
@@ -23,7 +23,8 @@ export {
   validateHeaderName,
   validateHeaderValue,
 };
-export default {
+
+const http = {
   request,
   get,
   Agent,
@@ -39,3 +40,4 @@ export default {
   Server: createServer,
   ServerResponse: createServer,
 };
+export default http;

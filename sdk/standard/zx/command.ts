@@ -6,7 +6,7 @@ import { type LogEntry, type ProcessOutput, ProcessPromise, quote, $ as zx } fro
 import type { FileWriter, Log } from "../../mod.ts";
 import { AgentError, isAgentError } from "../../mod.ts";
 import { findCall } from "../call.ts";
-import { Child } from "../commands/child.ts";
+import { Child, NOT_FOUND_EXIT_CODE, type ShellFailure } from "../commands/child.ts";
 import { definedVariables, type Job, type Launcher, launch, type Plan, planCommand } from "../commands/launch.ts";
 import { type Fragment, invalidCommand } from "../commands/parse.ts";
 import { type Failure, failureOfError, failureOfExit, markFailure } from "./failure.ts";
@@ -17,9 +17,6 @@ const STRICT_MODE = "set -euo pipefail; ";
 
 /** zx keeps all output in memory, and a plugin that exceeds its memory limit loses all its calls. */
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
-
-/** The exit code that a shell reports for a program that it cannot find. */
-const NOT_FOUND_EXIT_CODE = 127;
 
 export interface DollarContext extends Launcher {
   readonly log: Log;
@@ -237,9 +234,9 @@ class Execution {
   }
 
   /** `.nothrow()` is about exit codes. A command that could not be run or observed has none, and always rejects. */
-  #translate(error: unknown): Error | number {
+  #translate(error: unknown): Error | ShellFailure {
     this.#failure ??= failureOfError(error);
-    if (this.#failure.code === "not-installed") return NOT_FOUND_EXIT_CODE;
+    if (this.#failure.code === "not-installed") return { code: NOT_FOUND_EXIT_CODE, stderr: "" };
     for (const member of this.#connected) member.promise.nothrow(false);
     if (this.#failure.denied === true) this.#scope.fail(this.#atOrigin(this.#failure));
     return error instanceof Error ? error : new Error(String(error));

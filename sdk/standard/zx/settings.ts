@@ -12,7 +12,7 @@ export interface Settings extends CommandOptions {
 }
 
 const SUPPORTED = new Set(
-  "cwd env user input nothrow timeout timeoutSignal killSignal signal ac verbose quiet halt stdio".split(" "),
+  "cwd env user input nothrow timeout timeoutSignal killSignal signal ac verbose quiet halt stdio delimiter".split(" "),
 );
 
 const ofModule: Settings = { env: {}, nothrow: false, verbose: false, quiet: false };

@@ -18,11 +18,11 @@ const resultFile = join(scratch, "result.json");
 
 const PERMISSIONS: Permissions = {
   shell: true,
-  read: [`${scratch}/**`],
+  read: [`${scratch}/**`, "/", "/proc"],
   write: [`${scratch}/**`],
   net: ["127.0.0.1:*/tcp", "localhost:*/tcp"],
-  listen: ["127.0.0.1:*/tcp"],
-  unix: [world.socketPath],
+  listen: ["127.0.0.1:*/tcp", "[::1]:*/tcp"],
+  unix: [`${scratch}/*`],
 };
 
 const SOURCE = `import { MODULES } from "./modules.ts";
@@ -51,7 +51,7 @@ async function inEmptyDirectory(run: () => Promise<string>): Promise<unknown> {
 for (const [module, snippets] of Object.entries(MODULES)) {
   describe(module, () => {
     for (const [title, snippet] of Object.entries(snippets)) {
-      test(title, async () => {
+      test(title, { skip: snippet.needsRoot && process.getuid?.() !== 0 && "needs root" }, async () => {
         const expected = snippet.isUnsupported
           ? "(unsupported)"
           : await inEmptyDirectory(async () => serialize(await snippet(world)));

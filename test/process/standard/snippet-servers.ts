@@ -5,12 +5,40 @@ import { createServer as createHttpServer, type IncomingMessage, type ServerResp
 import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { listen } from "./sandboxed.ts";
 import type { World } from "./snippets/snippet.ts";
 
+let runningRequests = 0;
+
+const HEADERS = ["X-Twice", "1", "x-twice", "2", "ETag", "a", "ETag", "b", "Set-Cookie", "c", "Set-Cookie", "d"];
+
+const SPECIAL_PATHS: Readonly<Record<string, (response: ServerResponse) => unknown>> = {
+  "/headers": (response) => response.writeHead(201, "Made", HEADERS).end(),
+  "/old": (response) => response.socket?.end("HTTP/1.0 200 OK\r\n\r\n"),
+  "/redirect": (response) => response.writeHead(302, { location: "/target" }).end(),
+  "/silent": () => undefined,
+  "/trailers": (response) => {
+    response.writeHead(200, { trailer: "X-Sum" }).addTrailers({ "X-Sum": "1" });
+    response.end("text");
+  },
+  /** Answers with the number of such requests that ran when it arrived, itself included. */
+  "/count": async (response) => {
+    runningRequests += 1;
+    const count = runningRequests;
+    await sleep(30);
+    runningRequests -= 1;
+    response.end(`${count}`);
+  },
+};
+
 async function describeRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { method, url, headers, socket } = request;
-  response.end(JSON.stringify({ method, url, headers, body: await text(request), from: socket.remoteAddress }));
+  const { method, url = "", headers, headersDistinct, socket } = request;
+  const special = SPECIAL_PATHS[url];
+  if (special !== undefined) return void special(response);
+
+  const body = await text(request).catch(String);
+  response.end(JSON.stringify({ method, url, headers, headersDistinct, body, from: socket.remoteAddress }));
 }
 
 function greetAndEcho(socket: Socket): void {
@@ -30,8 +58,11 @@ async function closedPort(): Promise<number> {
 export async function startServers(directory: string): Promise<Omit<World, "directory">> {
   const socketPath = join(directory, "echo.sock");
   await once(createServer(greetAndEcho).listen(socketPath).unref(), "listening");
+  const httpSocketPath = join(directory, "http.sock");
+  await once(createHttpServer(describeRequest).listen(httpSocketPath).unref(), "listening");
 
   return {
+    httpSocketPath,
     httpPort: await listen(createHttpServer(describeRequest)),
     tcpPort: await listen(createServer(greetAndEcho)),
     socketPath,

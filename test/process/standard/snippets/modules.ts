@@ -1,8 +1,25 @@
 // The snippets of each module, by its name without `node:`.
 
+import { CHILD_PROCESS } from "./child-process.ts";
+import { FETCH } from "./fetch.ts";
+import { FS, FS_PROMISES } from "./fs.ts";
+import { HTTP } from "./http.ts";
+import { NET } from "./net.ts";
 import type { Snippets } from "./snippet.ts";
-import { TIMERS_PROMISES } from "./timers.ts";
+import { OS, PROCESS } from "./system.ts";
+import { TIMERS, TIMERS_PROMISES } from "./timers.ts";
+import { ZX } from "./zx.ts";
 
 export const MODULES: Readonly<Record<string, Snippets>> = {
+  child_process: CHILD_PROCESS,
+  fetch: FETCH,
+  fs: FS,
+  "fs/promises": FS_PROMISES,
+  http: HTTP,
+  net: NET,
+  os: OS,
+  process: PROCESS,
+  timers: TIMERS,
   "timers/promises": TIMERS_PROMISES,
+  zx: ZX,
 };

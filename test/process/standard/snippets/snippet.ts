@@ -4,8 +4,9 @@
 export interface World {
   /** Empty, and the same path in both runs. */
   readonly directory: string;
-  /** Describes each request in JSON. */
+  /** Describes each request in JSON. Some paths do something else. */
   readonly httpPort: number;
+  readonly httpSocketPath: string;
   /** Sends the address and port of its client in a line, and then echoes. */
   readonly tcpPort: number;
   /** The same on a Unix socket, with an empty line. */
@@ -17,6 +18,7 @@ export interface Snippet {
   /** Its result is compared as JSON. It must not throw in Node.js: see `failureOf`. */
   (world: World): unknown;
   readonly isUnsupported?: true;
+  readonly needsRoot?: true;
 }
 
 /**
@@ -27,10 +29,11 @@ export type Snippets = Readonly<Record<string, Snippet>>;
 
 /** A snippet for which a strict plugin must get the error `unimplemented`. It is not run in Node.js. */
 export function unsupported(snippet: (world: World) => unknown): Snippet {
-  return Object.assign((world: World) => snippet(world), {
-    isUnsupported: true as const,
-    toString: () => `${snippet}`,
-  });
+  return Object.assign(snippet, { isUnsupported: true as const });
+}
+
+export function asRoot(snippet: (world: World) => unknown): Snippet {
+  return Object.assign(snippet, { needsRoot: true as const });
 }
 
 export function pick(value: unknown, ...names: readonly string[]): Record<string, unknown> {

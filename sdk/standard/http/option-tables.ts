@@ -1,0 +1,74 @@
+// The option tables of `node:http` and `fetch`.
+
+import type { AgentOptions, RequestOptions } from "node:http";
+import { CONNECT } from "../net/options.ts";
+import { ignored, type OptionTable, refused } from "../options.ts";
+
+/** The host's limit. */
+const MAX_HEADER_BYTES = 64 * 1024;
+const { family, hints, localAddress, localPort, lookup } = CONNECT;
+const ROUTE = { family, hints, localAddress, localPort, lookup };
+
+export const REQUEST: OptionTable<RequestOptions> = {
+  ...ROUTE,
+  _defaultAgent: "supported",
+  agent: "supported",
+  auth: "supported",
+  defaultPort: "supported",
+  headers: "supported",
+  host: "supported",
+  hostname: "supported",
+  joinDuplicateHeaders: "supported",
+  method: "supported",
+  path: "supported",
+  port: "supported",
+  protocol: "supported",
+  signal: "supported",
+  socketPath: "supported",
+  timeout: "supported",
+  uniqueHeaders: "supported",
+  // For an upgrade. Whether it is one shows only when the request is sent.
+  createConnection: "supported",
+  insecureHTTPParser: ignored("Talk to such a server with node:net.", [false]),
+  maxHeaderSize: ignored(`The limit is ${MAX_HEADER_BYTES} bytes.`, (bytes) => Number(bytes) <= MAX_HEADER_BYTES),
+  setHost: ignored("Every request has a Host header.", [true]),
+};
+
+const PER_REQUEST = ignored("Give it in the request.");
+
+export const AGENT: OptionTable<AgentOptions> = {
+  ...ROUTE,
+  maxSockets: "supported",
+  maxTotalSockets: "supported",
+  timeout: "supported",
+  host: PER_REQUEST,
+  port: PER_REQUEST,
+  onread: CONNECT.onread,
+  autoSelectFamily: CONNECT.autoSelectFamily,
+  autoSelectFamilyAttemptTimeout: CONNECT.autoSelectFamilyAttemptTimeout,
+  noDelay: CONNECT.noDelay,
+  // Each request has a connection of its own.
+  keepAlive: "harmless",
+  keepAliveInitialDelay: "harmless",
+  keepAliveMsecs: "harmless",
+  maxFreeSockets: "harmless",
+  scheduling: "harmless",
+};
+
+export const FETCH: OptionTable<RequestInit> = {
+  method: "supported",
+  headers: "supported",
+  body: "supported",
+  duplex: "supported",
+  redirect: "supported",
+  signal: "supported",
+  integrity: ignored("Compare a hash of the body with node:crypto.", [""]),
+  referrer: ignored("Set the header Referer.", ["", "about:client"]),
+  dispatcher: refused('Use the option tls, or import { fetch } from "undici".'),
+  // They concern browsers.
+  credentials: "harmless",
+  keepalive: "harmless",
+  mode: "harmless",
+  referrerPolicy: "harmless",
+  window: "harmless",
+};
