@@ -19,6 +19,8 @@ const POSTGRESQL = "/usr/lib/postgresql";
 const skip = requires({
   [POSTGRESQL]: "postgresql",
   "redis-server": "redis-server",
+  mariadbd: "mariadb-server",
+  memcached: "memcached",
   openssl: "openssl",
   setpriv: "util-linux",
 });
@@ -63,6 +65,32 @@ async function redis(t: TestContext, directory: string): Promise<Service> {
   return { parameters: [`target=${socket}`], isOn: () => run("redis-cli", "-s", socket, "GET", "on") === "true" };
 }
 
+/** With TLS. */
+async function mariadb(t: TestContext, directory: string): Promise<Service> {
+  const { cert } = selfSigned(directory, "server");
+  const [socket, setup] = [join(directory, "socket"), join(directory, "setup.sql")];
+  writeFileSync(
+    setup,
+    `CREATE DATABASE lab; CREATE TABLE lab.switch AS SELECT false AS is_on;
+    CREATE USER agent@'127.0.0.1' IDENTIFIED BY 'secret' REQUIRE SSL; GRANT ALL ON lab.* TO agent@'127.0.0.1';`,
+  );
+  const common = ["--no-defaults", `--datadir=${directory}/data`, "--user=root", "--innodb-log-file-size=4M"];
+  run("mariadb-install-db", ...common, "--skip-test-db");
+  const tls = [`--ssl-cert=${directory}/server.crt`, `--ssl-key=${directory}/server.key`];
+  const listening = [`--socket=${socket}`, "--bind-address=127.0.0.1", "--port=3306", "--skip-name-resolve"];
+  serve(t, "SIGKILL", "mariadbd", ...common, ...listening, ...tls, `--init-file=${setup}`);
+  await eventually(() => existsSync(socket), "MariaDB is ready");
+  const sql = (command: string) => run("mariadb", "--no-defaults", "-S", socket, "-Ne", command);
+  return { parameters: ["target=3306", `ca=${cert}`], isOn: () => sql("SELECT is_on FROM lab.switch") === "1" };
+}
+
+async function memcached(t: TestContext): Promise<Service> {
+  serve(t, "SIGKILL", "memcached", "--user=nobody", "--listen=127.0.0.1", "--port=11211");
+  const ask = "exec 3<>/dev/tcp/127.0.0.1/11211 && printf 'get on\\r\\nquit\\r\\n' >&3 && cat <&3 || true";
+  await eventually(() => run("bash", "-c", ask) === "END", "memcached is ready");
+  return { parameters: ["target=11211"], isOn: () => run("bash", "-c", ask).includes("true") };
+}
+
 async function httpSwitch(): Promise<Service> {
   let on = false;
   const server = createServer(async (request, response) => {
@@ -88,15 +116,17 @@ async function ec2(): Promise<Service> {
 async function services(t: TestContext): Promise<Readonly<Record<string, Service | undefined>>> {
   const directory = scratchDirectory();
   chmodSync(directory, 0o755);
-  const [markers, database, settings] = ["a b;c", "postgresql", "settings.yaml"].map((name) => join(directory, name));
-  assert.ok(markers && database && settings);
-  for (const made of [markers, database]) mkdirSync(made);
+  const made = (name: string): string => mkdirSync(join(directory, name), { recursive: true }) ?? assert.fail(name);
+  const [markers, settings, marker] = [made("a b;c"), join(directory, "settings.yaml"), join(directory, "on")];
   writeFileSync(settings, "service: { enabled: false }");
   return {
     zx: { parameters: [`target=${markers}`], isOn: () => existsSync(join(markers, "on")) },
     undici: await httpSwitch(),
-    pg: await postgresql(t, database),
+    pg: await postgresql(t, made("postgresql")),
     ioredis: await redis(t, directory),
+    execa: { parameters: [`target=${marker}`], isOn: () => existsSync(marker) },
+    mariadb: await mariadb(t, made("mariadb")),
+    memjs: await memcached(t),
     yaml: { parameters: [`target=${settings}`], isOn: () => readFileSync(settings, "utf8").includes("true") },
     "@aws-sdk/client-ec2": await ec2(),
   };

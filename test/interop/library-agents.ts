@@ -48,6 +48,44 @@ async function write({ params }, on) {
   await redis.quit();
 }`,
   },
+  execa: {
+    permissions: { run: ["test -e {target}", "tee {target}", "rm -f {target}", "sleep 60", "no-such-program", "cat"] },
+    source: `import assert from "node:assert/strict";
+import { execa } from "execa";
+const read = async ({ params }) => (await execa({ reject: false })\`test -e \${params.target}\`).exitCode === 0;
+async function write({ params }, on) {
+  if (!on) return await execa("rm", ["-f", params.target]);
+  await assert.rejects(execa("sleep", ["60"], { timeout: 20 }), { timedOut: true, signal: "SIGTERM" });
+  await assert.rejects(execa("sleep", ["60"], { cancelSignal: AbortSignal.timeout(20) }), { isCanceled: true });
+  await assert.rejects(execa("no-such-program"), { code: "ENOENT" });
+  const { stdout } = await execa({ input: "a\\nb\\n", env: { A: "1" } })\`cat\`.pipe({ lines: true })\`tee \${params.target}\`;
+  assert.deepEqual(stdout, ["a", "b"]);
+}`,
+  },
+  mariadb: {
+    permissions: { net: ["127.0.0.1:{target}/tcp"] },
+    source: `import mariadb from "mariadb";
+const settings = ({ params }) =>
+  ({ host: "127.0.0.1", port: Number(params.target), user: "agent", password: "secret", database: "lab", ssl: { ca: params.ca } });
+async function read(ctx) {
+  const connection = await mariadb.createConnection(settings(ctx));
+  try { return (await connection.query("SELECT is_on FROM switch"))[0].is_on === 1; } finally { await connection.end(); }
+}
+async function write(ctx, on) {
+  const pool = mariadb.createPool({ ...settings(ctx), connectionLimit: 1 });
+  try { await pool.execute("UPDATE switch SET is_on = ?", [on]); } finally { await pool.end(); }
+}`,
+  },
+  memjs: {
+    permissions: { net: ["127.0.0.1:{target}/tcp"] },
+    source: `import memjs from "memjs";
+async function withClient({ params }, use) {
+  const client = memjs.Client.create("127.0.0.1:" + params.target, { timeout: 60, conntimeout: 60 });
+  try { return await use(client); } finally { client.close(); }
+}
+const read = (ctx) => withClient(ctx, async (client) => String((await client.get("on")).value) === "true");
+const write = (ctx, on) => withClient(ctx, (client) => client.set("on", String(on), {}));`,
+  },
   zod: {
     permissions: {},
     source: `import { z } from "zod";
@@ -100,7 +138,7 @@ export function writeLibraryAgent(library: string, { permissions, source }: Libr
     file,
     `import { defineResourceAgent, Type } from "systole/sdk";
 ${source}
-export default defineResourceAgent({ name: "${name}", summary: "A switch", permissions: ${JSON.stringify(permissions)},
+export default defineResourceAgent({ name: "${name}", summary: "A switch", strict: true, permissions: ${JSON.stringify(permissions)},
   parameters: Type.Object({ target: Type.String(), ca: Type.Optional(Type.String()) }),
   async monitor(ctx) { return (await read(ctx)) ? "running" : "stopped"; },
   async start(ctx) { await write(ctx, true); },

@@ -32,12 +32,14 @@ export interface Channel {
   reading: boolean;
 }
 
+const isListener = (value: unknown): value is () => void => typeof value === "function";
+
 /** The forms `(options)`, `(path)` and `(port, host, options)`, each with an optional listener at the end. */
 export function connectArguments(args: readonly unknown[]): { options: SocketOptions; listener?: () => void } {
   const [first, second] = args;
   const last = args.at(-1);
   const options: SocketOptions = Object.assign({}, ...args.filter((one) => typeof one === "object"));
-  const listener = typeof last === "function" ? { listener: () => void last() } : {};
+  const listener = isListener(last) ? { listener: last } : {};
   if (typeof first === "object") return { options, ...listener };
   if (typeof first === "string" && Number.isNaN(Number(first)))
     return { options: { ...options, path: first }, ...listener };

@@ -51,6 +51,8 @@ export const stdout = logStream(1, "log");
 export const stderr = logStream(2, "error");
 export const cwd = (): string => "/";
 export const uptime = (): number => performance.now() / 1_000;
+/** 0 is Node's answer for a limit that is not known. */
+export const constrainedMemory = (): number => 0;
 export const emitWarning = (warning: unknown): void => console.debug(String(warning));
 export const exit = unavailable("process.exit", "Return from the function, or throw an AgentError.");
 export const kill = unavailable("process.kill", "Use ctx.daemon or ctx.processes.");
@@ -83,6 +85,7 @@ export default Object.assign(new EventEmitter(), {
   cwd,
   umask,
   uptime,
+  constrainedMemory,
   hrtime,
   nextTick,
   emitWarning,

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { type Node, parseSync } from "oxc-parser";
 
 /** The declarations of some files by name. A name has several if it is overloaded, or both a class and an interface. */
-type Declarations = ReadonlyMap<string, readonly Node[]>;
+export type Declarations = ReadonlyMap<string, readonly Node[]>;
 
 const CONTAINERS = ["TSModuleDeclaration", "TSModuleBlock", "ExportNamedDeclaration", "Program"];
 
@@ -32,34 +32,42 @@ function collect(node: Node, into: Map<string, Node[]>): void {
   if (name !== undefined) into.set(name, [...(into.get(name) ?? []), node]);
 }
 
+const parsed = new Map<string, Declarations>();
+
+function declarationsIn(file: string): Declarations {
+  const known = parsed.get(file);
+  if (known !== undefined) return known;
+
+  const [, name = "", path = ""] = /^((?:@[^/]+\/)?[^/]+)\/(.*)$/.exec(file) ?? [];
+  const directory = dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
+  const declarations = new Map<string, Node[]>();
+  collect(parseSync(file, readFileSync(join(directory, path), "utf8")).program, declarations);
+  parsed.set(file, declarations);
+  return declarations;
+}
+
 /** `files`: such as `@types/node/fs.d.ts`. A name means what the first file that has it declares. */
 export function readDeclarations(...files: readonly string[]): Declarations {
-  const all = new Map<string, Node[]>();
-  for (const file of files) {
-    const [, name = "", path = ""] = /^((?:@[^/]+\/)?[^/]+)\/(.*)$/.exec(file) ?? [];
-    const directory = dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
-    const own = new Map<string, Node[]>();
-    collect(parseSync(file, readFileSync(join(directory, path), "utf8")).program, own);
-    for (const [name, nodes] of own) if (!all.has(name)) all.set(name, nodes);
-  }
-  return all;
+  return new Map(files.toReversed().flatMap((file) => [...declarationsIn(file)]));
 }
 
 const isClass = (node: Node): boolean => node.type === "ClassDeclaration";
 
-/** The members of the object types in a type. Instances of classes and functions are values, not sets of options. */
+/** The members of the object types in a type. Functions, instances of classes and file handles are values, not sets of options. */
 function membersOf(declarations: Declarations, node: Node, seen = new Set<string>()): string[] {
   const inner = (nodes: readonly Node[]): string[] => nodes.flatMap((one) => membersOf(declarations, one, seen));
 
-  if (node.type === "TSFunctionType" || node.type === "TSIndexSignature") return [];
-  if (node.type === "TSPropertySignature" || node.type === "TSMethodSignature")
-    return node.computed ? [] : [nameOf(node.key) ?? ""];
+  if (["TSFunctionType", "TSIndexSignature", "TSMethodSignature"].includes(node.type)) return [];
+  if (node.type === "TSPropertySignature") return node.computed ? [] : [nameOf(node.key) ?? ""];
   if (node.type !== "TSTypeReference" && node.type !== "TSInterfaceHeritage") return inner(childrenOf(node));
 
   const name = nameOf(node.type === "TSTypeReference" ? node.typeName : node.expression) ?? "";
   const [, picked] = node.typeArguments?.params ?? [];
   if (name === "Pick" && picked !== undefined) return literalsIn(picked);
-  const declared = seen.has(name) || declarations.get(name)?.some(isClass) ? [] : (declarations.get(name) ?? []);
+  const declared =
+    seen.has(name) || name === "FileHandle" || declarations.get(name)?.some(isClass)
+      ? []
+      : (declarations.get(name) ?? []);
   seen.add(name);
   const members = inner([...declared, ...(node.typeArguments?.params.slice(0, 1) ?? [])]);
   return name === "Omit" && picked !== undefined ? members.filter((one) => !literalsIn(picked).includes(one)) : members;
@@ -75,7 +83,17 @@ function classMembers(declarations: Declarations, name: string): Node[] {
   return (declarations.get(name) ?? []).flatMap((node) => (node.type === "ClassDeclaration" ? node.body.body : []));
 }
 
-/** The options of a function, of a class's constructor, or of a method such as `Server.listen`. */
+/** The methods of a class, such as `Server.listen`. */
+export function methodsOf(declarations: Declarations, name: string): string[] {
+  const methods = classMembers(declarations, name).flatMap((member) =>
+    member.type === "MethodDefinition" && member.kind === "method" && !member.computed
+      ? [`${name}.${nameOf(member.key)}`]
+      : [],
+  );
+  return unique(methods);
+}
+
+/** The options of a function, of a class's constructor, or of a method. */
 export function optionsOf(declarations: Declarations, name: string): string[] {
   const [owner = "", method = "constructor"] = name.split(".");
   const methods = classMembers(declarations, owner).flatMap((member) =>
@@ -92,8 +110,16 @@ export function fieldsOf(declarations: Declarations, name: string): string[] {
   const ofClass = classMembers(declarations, name).flatMap((member) => {
     const isField =
       member.type === "PropertyDefinition" || (member.type === "MethodDefinition" && member.kind === "get");
-    return isField && !member.static && !member.computed ? [nameOf(member.key) ?? ""] : [];
+    const isFunction =
+      member.type === "PropertyDefinition" && member.typeAnnotation?.typeAnnotation.type === "TSFunctionType";
+    return isField &&
+      !isFunction &&
+      !("accessibility" in member && member.accessibility === "private") &&
+      !member.static &&
+      !member.computed
+      ? [nameOf(member.key) ?? ""]
+      : [];
   });
-  const others = (declarations.get(name) ?? []).filter((node) => !isClass(node));
+  const others = (declarations.get(name) ?? []).filter(({ type }) => type === "TSInterfaceDeclaration");
   return unique([...ofClass, ...others.flatMap((node) => membersOf(declarations, node))]);
 }

@@ -38,19 +38,20 @@ async function withClient<Result>(
 }
 
 export const NET: Snippets = {
-  "connect createConnection: host port path": async (world) => [
+  "connect createConnection Socket.connect: host port path": async (world) => [
     await talk(net.createConnection({ host, port: world.tcpPort })),
     await talk(net.connect({ path: world.socketPath })),
   ],
-  "connect createConnection: localAddress": (world) => talk(connect(world, { localAddress: "127.0.0.7" })),
+  "connect createConnection Socket.connect: localAddress": (world) =>
+    talk(connect(world, { localAddress: "127.0.0.7" })),
   "a source address of another machine": (world) => failureOf(() => talk(connect(world, { localAddress: "::1" }))),
-  "connect createConnection: family": async (world) => [
+  "connect createConnection Socket.connect: family": async (world) => [
     await talk(connect(world, { host: "localhost", family: 4 })),
     await talk(connect(world, { host: "localhost", family: 6 })).then(String, () => "not over IPv6"),
   ],
-  "connect createConnection: noDelay keepAlive keepAliveInitialDelay": (world) =>
+  "connect createConnection Socket.connect: noDelay keepAlive keepAliveInitialDelay": (world) =>
     talk(connect(world, { noDelay: false, keepAlive: true, keepAliveInitialDelay: 1_000 })),
-  "connect createConnection: autoSelectFamily autoSelectFamilyAttemptTimeout": (world) =>
+  "connect createConnection Socket.connect: autoSelectFamily autoSelectFamilyAttemptTimeout": (world) =>
     talk(connect(world, { host: "localhost", autoSelectFamily: true, autoSelectFamilyAttemptTimeout: 5_000 })),
   "connect createConnection Socket: readable writable": (world) =>
     talk(connect(world, { readable: true, writable: true })),
@@ -71,10 +72,12 @@ export const NET: Snippets = {
     const client = net.connect({ host, port: await listening(server), allowHalfOpen: true });
     return [await text(client.end()), client.allowHalfOpen, server.close().listening];
   },
-  "connect createConnection: localPort": unsupported((world) => connect(world, { localPort: 1_000 })),
-  "connect createConnection: lookup": unsupported((world) => connect(world, { lookup: () => undefined })),
-  "connect createConnection: hints": unsupported((world) => connect(world, { hints: 8 })),
-  "connect createConnection: onread": unsupported((world) =>
+  "connect createConnection Socket.connect: localPort": unsupported((world) => connect(world, { localPort: 1_000 })),
+  "connect createConnection Socket.connect: lookup": unsupported((world) =>
+    connect(world, { lookup: () => undefined }),
+  ),
+  "connect createConnection Socket.connect: hints": unsupported((world) => connect(world, { hints: 8 })),
+  "connect createConnection Socket.connect: onread": unsupported((world) =>
     connect(world, { onread: { buffer: new Uint8Array(1), callback: () => true } }),
   ),
   "connect createConnection Socket: fd": unsupported(() => new net.Socket({ fd: 3 })),
@@ -82,6 +85,12 @@ export const NET: Snippets = {
     const settings = { localPort: 0, hints: 0, family: 0, lookup: undefined, password: "secret", retries: 3 };
     return talk(connect(world, settings));
   },
+  "a listener is called on its socket": (world) =>
+    new Promise((resolve) => {
+      const socket = net.connect(world.tcpPort, host, function (this: unknown) {
+        resolve(this === socket.destroy());
+      });
+    }),
   "a refused connection": ({ closedPort }) =>
     failureOf(() => talk(net.connect(closedPort, host)), "errno", "syscall", "address", "port"),
   "a reset": unsupported((world) => connect(world).resetAndDestroy()),

@@ -52,9 +52,13 @@ export const ZX: Snippets = {
   "Options: spawn": refusal({ spawn: Object(String) }),
   "Options: spawnSync": refusal({ spawnSync: Object(String) }),
   "Options: store": refusal({ store: { stdout: [], stderr: [], stdall: [] } }),
-  "ProcessOutput: stdout stderr stdall exitCode signal ok duration cause": async () => {
+  "ProcessOutput: stdout stderr stdall exitCode signal ok duration cause message": async () => {
     const output = await $({ quiet: true, nothrow: true })`sh -c ${"echo a >&2; exit 3"}`;
-    return [pick(output, "stdout", "stderr", "stdall", "cause", ...STATUS), output.duration >= 0];
+    return [
+      pick(output, "stdout", "stderr", "stdall", "cause", ...STATUS),
+      output.duration >= 0,
+      /exit code:? 3/.test(output.message),
+    ];
   },
   "a pipeline fails with any of its programs": () =>
     failureOf(() => $`false | cat`.then(), "exitCode").then((failure) => pick(failure, "exitCode")),
