@@ -46,8 +46,9 @@ import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import { type PreflightDeps, Preflights } from "./node/preflights.ts";
 import { refreshPrimaryReports } from "./node/primary-reports.ts";
+import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
-import { openStore, type StoreInitial } from "./node/store/store.ts";
+import { openStore, type Store, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
@@ -369,6 +370,24 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   };
 }
 
+async function openNodeStore({ stateDirectory }: NodeConfig, log: Log, closers: Closers): Promise<Store> {
+  const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
+  closers.push(() => store.close());
+  for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
+  return store;
+}
+
+function openPlanner(log: Log, closers: Closers): Planner {
+  const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
+  closers.push(() => void planner.stopThread());
+  return planner;
+}
+
+function formatStarted({ self, cluster }: NodeConfig, { startedMs }: NodeStart): string {
+  const tookMs = Math.round(nowMs() - startedMs);
+  return `Node ${self.name} of cluster ${cluster} has started in ${tookMs} ms (Systole ${buildVersion()}).`;
+}
+
 async function assemble(
   config: NodeConfig,
   keys: KeyFiles,
@@ -378,13 +397,11 @@ async function assemble(
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
   const { log, secrets, manager } = parts;
-  const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
-  closers.push(() => store.close());
-  for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
-  const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
-  closers.push(() => void planner.stopThread());
+  const store = await openNodeStore(config, log, closers);
+  const planner = openPlanner(log, closers);
   const machine = createMachine(config, start, store.initial, planner);
   secrets.track(machine);
+  const files = await loadSecretFiles(config, log, secrets);
   closers.push(warnOfForeignManagers(machine, log));
   const network = await openNetwork(
     networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
@@ -404,6 +421,7 @@ async function assemble(
     onDiagnosis: (callId, text) => host.agents.diagnose(callId, secrets.redact(text)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster: clusterView(machine, losses),
+    readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
@@ -427,11 +445,15 @@ async function assemble(
     version: buildVersion(),
     redact: (text) => secrets.redact(text),
     preflightAgeMs: () => preflights.ageMs,
-    checkHealth: async (cib) =>
-      (await Promise.all([checkMachine(config, cib), renewChecks(self, host, preflights)]))[0],
+    checkHealth: async (cib) => {
+      const [findings] = await Promise.all([checkMachine(config, cib), renewChecks(self, host, preflights)]);
+      return [...findings, ...clusterSecrets.replica.findings];
+    },
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });
+  const clusterSecrets = startSecretService({ self, host, machine, plugins, files });
+  closers.push(clusterSecrets.close);
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
   const recorder = await openRecorder({ config, host, log, secrets, history });
   closers.push(() => recorder.close());
@@ -448,8 +470,7 @@ async function assemble(
     followCarriers(config, host),
   );
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
-  const text = `Node ${self.name} of cluster ${config.cluster} has started in ${Math.round(nowMs() - start.startedMs)} ms (Systole ${here.version}).`;
-  log.write("info", text, { code: "started", ...here });
+  log.write("info", formatStarted(config, start), { code: "started", ...here });
   const service = reportToSystemd(config, host, network, manager);
   closers.push(() => service?.close());
   const reopenFiles = (): void => {

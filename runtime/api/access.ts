@@ -48,6 +48,9 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   /** The output of a service may contain secrets and personal data. */
   "resource-output": "change",
   "web-tokens": "change",
+  "secret-set": "change",
+  "secret-delete": "change",
+  "secret-list": "change",
   "cib-change": "change",
   "alert-test": "change",
   "cluster-tool": "change",
@@ -151,6 +154,7 @@ function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
 const REVEALS: Partial<Record<ApiMethod, string>> = {
   backup: "would show its secrets",
   "resource-output": "would show the output of a service",
+  "secret-list": "would show which secrets the nodes store",
   "web-tokens": "would show the tokens of the web console",
 };
 

@@ -58,6 +58,7 @@ import { operatorHandlers } from "./operator-actions.ts";
 import type { PlacementExplainer } from "./placement-reasons.ts";
 import type { ReadinessService } from "./readiness/service.ts";
 import { redactedFile } from "./redacted.ts";
+import { secretHandlers, unknownSecretProblems } from "./secrets.ts";
 import type { ApiHandlers } from "./server.ts";
 import type { ViewFormation } from "./view-formation.ts";
 
@@ -141,6 +142,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
     "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
     ...memberHandlers(deps, deps.invitations),
+    ...secretHandlers(deps, refuseWhenStopping),
   };
 }
 
@@ -227,6 +229,7 @@ async function findProblems(deps: NodeApiDeps, configuration: Element): Promise<
   await nextTurn();
   return [
     ...foreignManagerProblems(configuration),
+    ...unknownSecretProblems(configuration, deps.host.cib),
     ...(await deps.plugins.check(configuration, deps.config.transport.name)),
   ];
 }

@@ -1,6 +1,7 @@
 // The I/O interface of commands: output, prompts, environment and terminal. Tests substitute their own.
 
 import { createInterface } from "node:readline/promises";
+import { Writable } from "node:stream";
 import { readStreamBounded } from "../os/bounded-read.ts";
 import { EXIT, errorText } from "../os/errors.ts";
 import type { RenderOptions } from "./render/text.ts";
@@ -13,8 +14,8 @@ export interface CliIo {
   readonly columns: number;
   readonly rows: number;
   readonly inIsTerminal: boolean;
-  /** Prompts the user. Returns the line without its terminator, or undefined at the end of input. */
-  ask(question: string): Promise<string | undefined>;
+  /** Prompts the user. Returns the line without its terminator, or undefined at the end of input. `isHidden` turns the echo off. */
+  ask(question: string, options?: { readonly isHidden?: boolean }): Promise<string | undefined>;
   /** @throws TooLargeError as soon as the input exceeds `maxBytes`. */
   readStdin(maxBytes: number): Promise<Uint8Array>;
   /** Aborts on Ctrl-C. The first call installs the handler, so Ctrl-C no longer terminates the process. */
@@ -70,11 +71,16 @@ export function processIo(): CliIo {
   };
 }
 
-async function ask(question: string): Promise<string | undefined> {
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
+async function ask(question: string, { isHidden = false } = {}): Promise<string | undefined> {
+  // As a terminal, readline does the echo itself.
+  const nowhere = { output: new Writable({ write: (_chunk, _encoding, done) => done() }), terminal: true };
+  const lines = createInterface({ input: process.stdin, ...(isHidden ? nowhere : { output: process.stderr }) });
+  if (isHidden) process.stderr.write(question);
+
   const ended = new Promise<undefined>((resolve) => lines.once("close", () => resolve(undefined)));
   const answer = await Promise.race([lines.question(question), ended]);
   lines.close();
+  if (isHidden) process.stderr.write("\n");
   return answer;
 }
 

@@ -1,11 +1,14 @@
 // Backs up the configuration with its history, and restores it to a stopped node.
 
 import { resolve } from "node:path";
+import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import type { CibVersion } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { secretRecords, secretUsers } from "../model/records/cluster-secrets.ts";
 import { loadConfig } from "../node/config/config.ts";
 import { listOf } from "../node/config/node-file.ts";
+import { SecretFiles } from "../node/secrets/files.ts";
 import { type Backup, readBackup, restoreBackup, writeBackup } from "../node/store/backup.ts";
 import { refused } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
@@ -23,19 +26,19 @@ export interface BackupSummary {
   readonly changes: number;
 }
 
-/** If `primary` is false, the node had no quorum and newer changes may exist elsewhere. */
+/** If `primary` is false, the node had no quorum and newer changes may exist elsewhere. `omittedSecrets`: a backup has the names of the cluster's secrets, but never their values. */
 export async function backup(
   connection: Connection,
   file: string,
   { overwrite = false }: { readonly overwrite?: boolean } = {},
-): Promise<BackupSummary & { readonly primary: boolean }> {
+): Promise<BackupSummary & { readonly primary: boolean; readonly omittedSecrets: readonly string[] }> {
   const { cluster, primary, snapshot } = await connection.call("backup", {}, { timeoutMs: BACKUP_TIMEOUT_MS });
   const { node, version: release } = connection.hello;
   if (!snapshot.position.intact)
     throw refused("nothing-stored", `${node} has stored no configuration yet, so there is nothing to back up.`);
   const taken = { cluster, node, release, takenEpochMs: Date.now(), snapshot };
   await writeBackup(resolve(file), taken, overwrite);
-  return { primary, ...summarize(taken) };
+  return { primary, ...summarize(taken), omittedSecrets: [...secretRecords(snapshot.cib).keys()].sort() };
 }
 
 export interface RestoreOptions {
@@ -45,20 +48,38 @@ export interface RestoreOptions {
   readonly otherCluster?: boolean;
 }
 
-/** Creates the store of the node that `configFile` describes (`restoredNode`). `aside` is where its previous state went. */
+export interface RestoreSummary extends BackupSummary {
+  readonly restoredNode: string;
+  /** Where its previous state went. */
+  readonly aside?: string;
+  /** The cluster's secrets whose values this node lacks. */
+  readonly missingSecrets: readonly string[];
+}
+
+/** Creates the store of the node that `configFile` describes. */
 export async function restore(
   file: string,
   configFile: string,
   { overwrite = false, otherCluster = false }: RestoreOptions = {},
-): Promise<BackupSummary & { readonly restoredNode: string; readonly aside?: string }> {
+): Promise<RestoreSummary> {
   const config = loadConfig(configFile);
   const taken = await readBackup(file);
   if (taken.cluster !== config.cluster && !otherCluster) {
     const text = `${file} is of cluster ${taken.cluster} and this node is of ${config.cluster}, so nothing was restored. To restore it anyway, add --other-cluster.`;
     throw refused("other-cluster", text);
   }
-  const { aside } = await restoreBackup(config.stateDirectory, taken, overwrite, listOf(config.nodes));
-  return { restoredNode: config.self.name, ...summarize(taken), ...given({ aside }) };
+  const { aside, cib } = await restoreBackup(config.stateDirectory, taken, overwrite, listOf(config.nodes));
+  const missingSecrets = await findMissingSecrets(config.stateDirectory, cib);
+  return { restoredNode: config.self.name, ...summarize(taken), ...given({ aside }), missingSecrets };
+}
+
+async function findMissingSecrets(stateDirectory: string, cib: Element): Promise<string[]> {
+  // A file that cannot be read is reported as missing.
+  const files = new SecretFiles({ stateDirectory, warn: () => undefined });
+  await files.load();
+
+  const records = secretRecords(cib);
+  return [...secretUsers(cib).keys()].filter((name) => !files.isDurable(records.get(name)?.revision ?? ""));
 }
 
 function summarize({ cluster, node, takenEpochMs, snapshot }: Backup): BackupSummary {

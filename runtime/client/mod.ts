@@ -8,6 +8,7 @@ import { checkArguments } from "./check-arguments.ts";
 import * as document from "./cib/document.ts";
 import * as history from "./cib/history.ts";
 import { undoChange } from "./cib/undo.ts";
+import { deleteSecret, listSecrets, setSecret } from "./cluster/secrets.ts";
 import { startCluster } from "./cluster/start.ts";
 import { stopCluster } from "./cluster/stop.ts";
 import * as configFile from "./config/file.ts";
@@ -90,6 +91,7 @@ export async function connect({ socket, connection, who = thisUser() }: ConnectO
   checkArguments(cluster.plugins, SIGNATURES.plugins);
   checkArguments(cluster.options, SIGNATURES.options);
   checkArguments(cluster.alerts, SIGNATURES.alerts);
+  checkArguments(cluster.secrets, SIGNATURES.secrets);
   checkArguments(cluster.cib, SIGNATURES.cib);
   checkArguments(cluster.config, SIGNATURES.config);
   return cluster;
@@ -223,6 +225,11 @@ function configurationOperations(session: Session) {
       create: alerts.createAlert.bind(null, session),
       delete: alerts.deleteAlert.bind(null, session),
       test: alerts.testAlert.bind(null, session),
+    },
+    secrets: {
+      list: listSecrets.bind(null, session),
+      set: setSecret.bind(null, session),
+      delete: deleteSecret.bind(null, session),
     },
     cib: {
       query: document.querySection.bind(null, session),

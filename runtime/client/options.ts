@@ -4,7 +4,7 @@ import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edit
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
-import { RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
+import { CLUSTER_SECRET, RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
 import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,
@@ -25,7 +25,9 @@ export async function getProperties(
 ): Promise<Record<string, string>> {
   const all = clusterProperties((await queryCib(connection)).cib);
   const isRecord = (name: string) =>
-    name === ROSTER_PROPERTY || name === KEY_PROPERTY || name.startsWith(RECORD_PREFIX) || name.startsWith(WEB_PREFIX);
+    name === ROSTER_PROPERTY ||
+    name === KEY_PROPERTY ||
+    [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name].some((prefix) => name.startsWith(prefix));
   return Object.fromEntries(Object.entries(all).filter(([name]) => withRecords || !isRecord(name)));
 }
 

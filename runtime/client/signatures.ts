@@ -124,6 +124,7 @@ export const SIGNATURES = {
     setDefault: ["of, name, value, options", Type.Enum(["resources", "operations"]), text, textOrUndefined, force],
   },
   alerts: { delete: ["id", text] },
+  secrets: { set: ["name, value", text, text], delete: ["name, options", text, force] },
   cib: { undo: ["number", Type.Integer()] },
   config: { load: ["file, options", text, force] },
 } as const;

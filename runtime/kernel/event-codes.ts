@@ -187,6 +187,7 @@ export const EVENT_CODES = [
   "panic",
   "planner",
   "priority-denied",
+  "secret-file",
   "spawner-ended",
   "started",
   "store-tail",

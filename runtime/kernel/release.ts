@@ -9,6 +9,7 @@
  * 5: the node list and key changes are in the replicated log, and a fence records its cause.
  * 6: attribute requests go to the attribute's node (`services/attributes/`), a change may tolerate later ones (`kernel/cib/precondition.ts`), operations
  *    carry names and parameters of any size (`services/older-members.ts`), start records are reported (`services/start-records/`), a long list
- *    of pending operations is split (`services/controller/transition/operation-lists.ts`), and the coordinator merges tickets (`services/tickets/`).
+ *    of pending operations is split (`services/controller/transition/operation-lists.ts`), the coordinator merges tickets (`services/tickets/`), and nodes
+ *    store the secrets of the cluster (`node/secrets/`).
  */
 export const FEATURE_LEVEL = 6;

@@ -17,7 +17,7 @@ const MARK = /pass|pwd|secret|token|credential|(?:api|auth|access|private)[_-]?k
 /** After other marks, a number is a setting and a path names a file: `--token-ttl 3600`, `--password-file /etc/db`. */
 const PASSWORD = /pass(?:w(?:or)?d|phrase)$/i;
 const SEPARATOR = /(\\?["'])?(\s*)(?:([=:])\s*)?/y;
-const ELSEWHERE = /["']?(?:file:|env:|(\/))/y;
+const ELSEWHERE = /["']?(?:cluster:|file:|env:|(\/))/y;
 /** A quote that opens before the name: `'DB_PASSWORD=x y'`. Searched within a bounded window. */
 const QUOTE_BEFORE = /(["'])[\w.=-]*$/;
 const LONGEST_NAME = 64;

@@ -14,7 +14,7 @@ import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
-const REFERENCE = /^secret:(?:file:|env:|\/)/;
+const REFERENCE = /^secret:(?:cluster:|file:|env:|\/)/;
 /** The value that Pacemaker's `cibsecret` leaves in the CIB. */
 export const PACEMAKER_SECRET = "lrm://";
 

@@ -19,6 +19,7 @@ import type { InstanceDeps } from "./calls/instance.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
+import { startedParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { Watches } from "./calls/watches.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
@@ -99,6 +100,7 @@ export type InstanceDepsOptions = Pick<
   | "onEvent"
   | "onAttribute"
   | "cluster"
+  | "readSecret"
   | "audit"
   | "replaceRecord"
   | "onRecheck"
@@ -111,7 +113,7 @@ export function openInstanceDeps(options: InstanceDepsOptions, directory: string
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
   const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
-  const { audit } = options;
+  const { audit, readSecret } = options;
   const deps: InstanceDeps = {
     nodeName,
     states,
@@ -120,7 +122,7 @@ export function openInstanceDeps(options: InstanceDepsOptions, directory: string
     log,
     onEvent,
     onAttribute,
-    ...given({ cluster, replaceRecord, onRecheck, onDiagnosis }),
+    ...given({ cluster, readSecret, replaceRecord, onRecheck, onDiagnosis }),
     limits: openLimits(onEvent),
     onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
@@ -134,11 +136,12 @@ const METADATA_TIMEOUT_MS = 10_000;
 /** Routes device calls to plugins or installed fence agents. */
 function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
   const bmcs = new Bmcs(plugins);
-  const { childEnvironment } = deps;
+  const { childEnvironment, readSecret } = deps;
   return {
     plan(call: DeviceCall) {
       const isAgent = isFenceAgent(call.device.type);
-      return bmcs.enqueue(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, deps));
+      const plan = isAgent ? agents.plan(call, childEnvironment, readSecret) : planDeviceCall(call, plugins, deps);
+      return bmcs.enqueue(call, plan);
     },
     bmcs,
     inUse: (uses: readonly DeviceUse[]) => void bmcs.reserve(uses),
@@ -272,7 +275,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.lookup(agent) };
   const alerts = openAlerts(options, plugins, deps);
   const devices = openDevices(fenceAgents, plugins, deps);
-  const arbiter = new ArbiterCalls(options.arbiter, plugins, deps);
+  // A node needs the arbiter to get the quorum that tells it which secrets are current.
+  const arbiter = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
   const scripts = new ScriptAgents(resourceClasses, deps);
@@ -308,6 +312,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),
+    startedParameters: () => startedParameters(deps.states),
     output: daemons.output,
     expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),

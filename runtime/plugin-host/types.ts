@@ -20,6 +20,7 @@ import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { DaemonOutput } from "./capabilities/daemons.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
+import type { ReadSecret } from "./catalogue/secret-references.ts";
 import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
 import type { PluginTrust } from "./trust/types.ts";
@@ -116,6 +117,8 @@ export interface PluginHostOptions {
   readonly onEvent: (event: PluginEvent) => void;
   /** Sets a node attribute, such as the promotion score `master-RESOURCE`. Null deletes it. */
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
+  /** Without it, `secret:cluster:NAME` cannot be resolved. */
+  readonly readSecret?: ReadSecret | undefined;
   /** Without it, `ctx.cluster` is refused. */
   readonly cluster?: ClusterView;
   /**
@@ -191,6 +194,8 @@ export interface PluginHost {
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */
   keepReady(used: readonly PluginReference[]): void;
+  /** The parameters of the start records, by instance, with their references unresolved. */
+  startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
   readonly output: DaemonOutput;
   /** Deletes the old output of instances that are not configured. Never rejects. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;

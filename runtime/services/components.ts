@@ -21,6 +21,7 @@ import { raceDelays } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
+import { secretsTooNew } from "./older-members.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
@@ -121,7 +122,9 @@ export class Components {
   /** Changes requested by a component of the coordinator itself bypass the guard. */
   #admit(change: ProposedChange): Element | ConfigurationProblem {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
-    const next = isOwn ? change.next : guardChange(this.config, change);
+    const next = isOwn
+      ? change.next
+      : (secretsTooNew(change, this.kernel.standing) ?? guardChange(this.config, change));
     return "code" in next ? next : this.tickets.admit({ ...change, next }, this.nowMs);
   }
 

@@ -11,10 +11,12 @@ import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
 import {
+  CLUSTER_SECRET,
   keepSafetyState,
   PLUGIN_LOCK,
   recordName,
@@ -51,9 +53,11 @@ function guardConfiguration(
   const targeted = new Set(request.edits.flatMap((edit) => targetedNames(edit, previous, next)));
   const isOwnPromise = ({ name, node }: SafetyRecord) =>
     name === WATCHDOG_PROMISE && node?.attributes["id"] === `${from}` && request.id.includes(OWN_REQUEST);
+  const isOwnSecret = ({ kind }: SafetyRecord) => kind === CLUSTER_SECRET && request.id.startsWith(SECRET_REQUEST);
   const changes = safetyChanges(previous, wanted);
   const forbidden = [...changes.from, ...changes.to].find(
-    (record) => record.kind.instead !== undefined && targeted.has(record.name) && !isOwnPromise(record),
+    (record) =>
+      record.kind.instead !== undefined && targeted.has(record.name) && !isOwnPromise(record) && !isOwnSecret(record),
   );
   if (forbidden !== undefined) return `Only the cluster writes ${recordName(forbidden)}. ${forbidden.kind.instead}`;
   const isOfRemovedNode = ({ node }: SafetyRecord) =>

@@ -4,6 +4,7 @@ import type { ErrorCode } from "../kernel/error-codes.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { type AttributeRequest, AttributeRequests } from "./attributes/requests.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
 import type { RouterDeps } from "./component-inputs.ts";
@@ -91,7 +92,8 @@ export class NodeRequests {
       this.respond(from, request.id, { outcome: "refused", code: "node-too-old", reason: RELEASE_TOO_NEW });
       return;
     }
-    if (request.request === "cleanup")
+    // The arrival of a secret does not vouch for a device that has lied.
+    if (request.request === "cleanup" && !request.id.startsWith(SECRET_REQUEST))
       this.#router.post({ part: "fencer", input: { type: "trust", ...given({ device: request.resource }) } });
     this.#router.post({ part: "controller", input: { type: "request", from, request } });
   }

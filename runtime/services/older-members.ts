@@ -1,9 +1,10 @@
-// Protects members up to feature level 5 from what they would drop. Their silence would count as a failed operation, and get them fenced.
+// Protects members up to feature level 5 from what they would drop or misread. Their silence would count as a failed operation, and get them fenced.
 
 import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
-import type { Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { LEVEL_5_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
+import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
 import type { Operation } from "./messages.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
@@ -11,11 +12,17 @@ const SHARED_LIMITS_FEATURE_LEVEL = 6;
 
 const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 
-/** False only for what an earlier release has stored, and for notifications about thousands of instances. */
+/** Actions that give their parameters to the service. */
+const CONFIGURING: ReadonlySet<string> = new Set(["start", "migrate_from", "reload", "reload-agent"]);
+
+/** False only for what an earlier release has stored, for notifications about thousands of instances, and for a node that has missed the upgrade. */
 export function canReceive(featureLevel: number, operation: Operation): boolean {
   if (featureLevel >= SHARED_LIMITS_FEATURE_LEVEL) return true;
 
   const { operationKey, action, resource, parameters, meta } = operation;
+  const hasSecret = Object.values(parameters).some((value) => referencedSecret(value) !== undefined);
+  if (hasSecret && CONFIGURING.has(action)) return false;
+
   const isName = (name: string): boolean => name !== "" && name.length <= LEVEL_5_LIMITS.nameCharacters;
   const fits = (values: readonly string[]): boolean =>
     values.length <= LEVEL_5_LIMITS.parameters &&
@@ -28,7 +35,24 @@ export function canReceive(featureLevel: number, operation: Operation): boolean 
   );
 }
 
-/** An older coordinator accepts more than it can dispatch, so the node that receives a change applies the size limits in its place. */
+/** Refuses a new reference to a secret of the cluster while a member would take it for the password. */
+export function secretsTooNew(
+  { previous, next }: { readonly previous: Element; readonly next: Element },
+  standing: QuorumState | undefined,
+): ConfigurationProblem | undefined {
+  const [before, after] = [previous, next].map((cib) => childNamed(cib, "configuration"));
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL) === true;
+  if (!hasOlder || before === after) return undefined;
+
+  const known = new Set(secretUses(before).map((use) => `${ownerId(use)} ${use.name}`));
+  const added = secretUses(after).find((use) => !known.has(`${ownerId(use)} ${use.name}`));
+  if (added === undefined) return undefined;
+
+  const text = `${ownerId(added)} refers to a secret of the cluster, and a member runs an older release, which would use the reference as the password. Upgrade all nodes first.`;
+  return { code: "node-too-old", text };
+}
+
+/** An older coordinator accepts more than it can dispatch, so the node that receives a change applies those checks in its place. */
 export function refusalForOlderCoordinator(
   { edits }: ChangeRequest,
   { cib, standing }: { readonly cib: Element; readonly standing: QuorumState | undefined },
@@ -38,6 +62,10 @@ export function refusalForOlderCoordinator(
   if ((coordinator?.featureLevel ?? 0) >= SHARED_LIMITS_FEATURE_LEVEL || edits.every(isStatusEdit)) return undefined;
 
   const edited = applyEdits(cib, edits);
-  const problem = edited.ok ? validate(edited.cib, cib).find(({ code }) => SIZE_CODES.has(code)) : undefined;
+  if (!edited.ok) return undefined;
+
+  const problem =
+    secretsTooNew({ previous: cib, next: edited.cib }, standing) ??
+    validate(edited.cib, cib).find(({ code }) => SIZE_CODES.has(code));
   return problem && { outcome: "refused", code: problem.code, reason: problem.text };
 }

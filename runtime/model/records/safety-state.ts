@@ -36,6 +36,14 @@ export const WEB_PREFIX = "systole-web-";
 export const WEB_TOKEN: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}token-` };
 export const WEB_REVOCATION: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}revoked-`, fromBackup: true };
 
+/** The current revision of a secret (cluster-secrets.ts). A backup has no values, so a restored record only tells which are missing. */
+export const CLUSTER_SECRET: SafetyKind = {
+  of: "cluster",
+  name: "systole-secret-",
+  fromBackup: true,
+  instead: 'Use "systole secret set" or "systole secret delete".',
+};
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -57,6 +65,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: RECORD_PREFIX },
   WEB_TOKEN,
   WEB_REVOCATION,
+  CLUSTER_SECRET,
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },

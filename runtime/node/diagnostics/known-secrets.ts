@@ -6,6 +6,7 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
+import { embeddedPasswords } from "../../model/embedded-passwords.ts";
 import { isDistinctive, secretsInParameter, secretsInRecipient, withoutMarked } from "../../model/secrets.ts";
 import { Redactor } from "../../plugin-host/cib-support.ts";
 
@@ -35,6 +36,8 @@ export class KnownSecrets {
   #forgetAbove = MAX_NEW_SECRETS;
   #scanned = new WeakSet<Element | PastChange>();
   readonly #declared = new Set<string>();
+  /** The values of the cluster's secrets that this process has held. */
+  readonly #stored = new Set<string>();
   /** Parameter names by nvpair id: a change of the value does not repeat the name. */
   readonly #names = new Map<string, Set<string>>();
   /** Each agent, without its parameters. */
@@ -49,6 +52,13 @@ export class KnownSecrets {
   useSecretNames(secretNames: SecretNames): void {
     this.#secretNames = secretNames;
     this.#configuration = undefined;
+  }
+
+  /** Adds a value that the configuration only refers to. */
+  addStored(value: string): void {
+    if (this.#stored.has(value)) return;
+    this.#stored.add(value);
+    this.#addValue(value);
   }
 
   /** Removes known secrets and marked passwords. The result still fits into a message if the text did. */
@@ -73,6 +83,7 @@ export class KnownSecrets {
       this.#redactor = new Redactor();
       this.#scanned = new WeakSet();
       this.#names.clear();
+      for (const value of this.#stored) this.#addValue(value);
     }
     this.#scan();
     if (isFull) this.#forgetAbove = this.#redactor.size + MAX_NEW_SECRETS;
@@ -140,6 +151,10 @@ export class KnownSecrets {
     if (name !== "primitive" && name !== "template" && name !== "alert") return;
     const key = JSON.stringify(["class", "provider", "type", "path"].map((attribute) => attributes[attribute]));
     if (!isPast || !this.#agents.has(key)) this.#agents.set(key, { agent: element(name, attributes), isPast });
+  }
+
+  #addValue(value: string): void {
+    this.#add([value, ...embeddedPasswords(value)]);
   }
 
   #add(secrets: readonly string[]): void {

@@ -1,7 +1,7 @@
 // Writes the cluster's durable state to a backup file, and restores a node's store from one.
 //
 // A backup is two lines of JSON: format, version and the checksum of the second line; then the state and its origin. It contains everything in the store,
-// including passwords of fence devices, so its mode is 0600.
+// including passwords of fence devices, so its mode is 0600. The values of the cluster's secrets are not in the store.
 // A restore needs a stopped node. model/restore.ts defines what it takes from the backup.
 
 import { createHash } from "node:crypto";
@@ -9,6 +9,7 @@ import { promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
+import type { Element } from "../../kernel/cib/element.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
 import type { LogSnapshot } from "../../kernel/messages.ts";
 import type { NodeList } from "../../model/node-list.ts";
@@ -128,6 +129,7 @@ function parse(text: string): unknown {
 export interface Restored {
   /** Where the previous store was moved. */
   readonly aside: string | undefined;
+  readonly cib: Element;
 }
 
 /**
@@ -144,13 +146,14 @@ export async function restoreBackup(
   try {
     const directory = join(stateDirectory, STORE_DIRECTORY);
     const { aside, present } = await makeRoom(directory, overwrite);
+    const snapshot = restoredSnapshot(backup.snapshot, present, nodes);
     const store = await openStore(directory);
     try {
-      await store.persist([{ record: "whole", snapshot: restoredSnapshot(backup.snapshot, present, nodes) }]);
+      await store.persist([{ record: "whole", snapshot }]);
     } finally {
       await store.close();
     }
-    return { aside };
+    return { aside, cib: snapshot.cib };
   } finally {
     state.release();
   }

@@ -41,13 +41,14 @@ export class AgentCalls {
   readonly #plugins: PluginAgents;
   readonly #scripts: ScriptRunner | undefined;
   readonly #watches: Watches | undefined;
-  readonly #secrets = new ResourceSecrets();
+  readonly #secrets: ResourceSecrets;
   /** The missing secret that was last reported as an event, by resource. */
   readonly #warnings = new Map<string, string>();
   readonly #warnedOfWatch = new Set<string>();
 
   constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {
     this.#deps = deps;
+    this.#secrets = new ResourceSecrets(deps.readSecret);
     this.#records = openStartRecords(deps.states);
     this.#dispatcher = new Dispatcher(this.#records, (resource) => deps.cluster?.operationParameters?.(resource));
     this.#plugins = new PluginAgents(plugins, deps);

@@ -9,13 +9,16 @@ import { errorText } from "../../os/errors.ts";
 import type { AlertCall, AlertOutcome } from "../../services/calls.ts";
 import { setBounded } from "../bounded-map.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
+import { readParameters } from "../catalogue/parameters.ts";
+import { redact } from "../catalogue/redact.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
-import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
+import { bindInstance, type Instance, type InstanceDeps } from "./instance.ts";
 
 const PREFIX = "systole:";
 const MAX_CACHED_INSTANCES = 256;
@@ -23,7 +26,7 @@ const MAX_CACHED_INSTANCES = 256;
 interface ValidInstance {
   readonly instance: Instance;
   readonly manifest: Manifest;
-  /** Parameters and the recipient's value. */
+  /** The resolved parameters and the recipient's value. */
   readonly settings: string;
 }
 
@@ -31,7 +34,7 @@ interface ValidInstance {
 const TRANSIENT_CODES = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
 /** A defect of the plugin is permanent. A failure of its process or of the delivery may be transient. */
-function failure(error: unknown, instance?: Instance): AlertOutcome {
+function failure(error: unknown, instance?: Pick<Instance, "redact">): AlertOutcome {
   const reason = oneLine(instance?.redact(errorText(error)) ?? errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
   const isTransient = TRANSIENT_CODES.has(code) || (error instanceof PluginError && error.isTransient);
@@ -94,16 +97,23 @@ export class AlertCalls {
   }
 
   async #run({ sink, alert }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
-    await runAlertProgram(sink, alert, this.#programs, { signal, childEnvironment: this.#deps.childEnvironment });
-    return { outcome: "done" };
+    const { childEnvironment, readSecret } = this.#deps;
+    const { given: parameters, secrets } = await resolveSecrets(sink.parameters, sink.id, sink.id, readSecret);
+    try {
+      await runAlertProgram({ ...sink, parameters }, alert, this.#programs, { signal, childEnvironment });
+      return { outcome: "done" };
+    } catch (error) {
+      return failure(error, { redact: (text) => redact(text, secrets) });
+    }
   }
 
   async #instance(sink: AlertCall["sink"], manifest: Manifest): Promise<Instance> {
-    const settings = JSON.stringify([sink.recipient, sink.parameters]);
+    const resolved = await resolveSecrets(sink.parameters, sink.id, sink.id, this.#deps.readSecret);
+    const settings = JSON.stringify([sink.recipient, resolved.given]);
     const last = this.#instances.get(sink.id);
     if (last?.manifest === manifest && last.settings === settings) return last.instance;
     const more = given({ recipient: sink.recipient });
-    const instance = await createInstance(manifest, sink.id, sink.parameters, this.#deps, more);
+    const instance = bindInstance(manifest, sink.id, resolved, this.#deps, more, readParameters);
     setBounded(this.#instances, sink.id, { instance, manifest, settings }, MAX_CACHED_INSTANCES);
     return instance;
   }

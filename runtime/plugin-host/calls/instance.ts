@@ -24,7 +24,8 @@ import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
 /** Dependencies that all instances of a node share. */
-export interface InstanceDeps extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck" | "onDiagnosis"> {
+export interface InstanceDeps
+  extends Pick<PluginHostOptions, "readSecret" | "replaceRecord" | "onRecheck" | "onDiagnosis"> {
   readonly nodeName: string;
   readonly states: StateStore;
   readonly daemons: Daemons;
@@ -137,7 +138,7 @@ export async function createInstance(
   deps: InstanceDeps,
   more: Readonly<Record<string, unknown>> = {},
 ): Promise<Instance> {
-  const resolved = await resolveSecrets(parameters, describeInstance(plugin, resource), resource);
+  const resolved = await resolveSecrets(parameters, describeInstance(plugin, resource), resource, deps.readSecret);
   return bindInstance(plugin, resource, resolved, deps, more, readParameters);
 }
 

@@ -134,7 +134,7 @@ export class PluginAgents {
       attempt = {
         ...result,
         ...(manifest.functions.includes("watch") && { listWatches }),
-        ...given({ changed: configured && (await changedNames(id, instance, manifest, configured)) }),
+        ...given({ changed: configured && (await changedNames(id, instance, manifest, configured, this.#deps)) }),
       };
     } catch (error) {
       attempt = { outcome: failureOutcome(error) };
@@ -193,9 +193,11 @@ async function changedNames(
   { params }: Instance,
   manifest: Manifest,
   configured: AgentCall["parameters"],
+  { readSecret }: InstanceDeps,
 ): Promise<string[]> {
   try {
-    const { values } = readParameters(manifest.parameters, (await resolveSecrets(configured, id)).given, "");
+    const resolved = await resolveSecrets(configured, id, id, readSecret);
+    const { values } = readParameters(manifest.parameters, resolved.given, "");
     const names = Object.keys(manifest.parameters.properties);
     return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
   } catch {

@@ -135,7 +135,7 @@ export class PreflightCalls {
 
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
     const { resource, parameters } = call;
-    const { missing, ...resolved } = await new ResourceSecrets().resolve(resource.id, parameters);
+    const { missing, ...resolved } = await new ResourceSecrets(this.#deps.readSecret).resolve(resource.id, parameters);
     if (missing !== undefined) {
       const files = Object.values(parameters).flatMap((value) => SECRET_FILE.exec(value)?.[1] ?? []);
       const path = files.find((file) => missing.includes(`${file} `));

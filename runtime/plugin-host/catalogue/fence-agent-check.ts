@@ -4,7 +4,6 @@ import type { AgentParameter } from "../../compat/agent-metadata.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { isSecretReference } from "../../model/secrets.ts";
 import { foundNamed } from "../../model/validate/structure.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
 import { formatSharedPlug } from "../../services/fence-coverage.ts";
@@ -113,8 +112,6 @@ function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonl
 }
 
 function valueProblem(parameter: AgentParameter, value: string): string | undefined {
-  // Only each node can resolve a reference to a secret.
-  if (isSecretReference(value)) return undefined;
   const { type } = parameter;
   // Agents compare choices without regard to case.
   if (type.includes("|") && type.toLowerCase().split("|").includes(value.toLowerCase())) return undefined;

@@ -2,6 +2,7 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { isSecretReference } from "../../model/secrets.ts";
 import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
@@ -56,7 +57,8 @@ export async function checkParameters(
           problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
           continue;
         }
-        const complaint = complaintAbout(name, value);
+        // Only each node can resolve a reference to a secret.
+        const complaint = isSecretReference(value) ? undefined : complaintAbout(name, value);
         if (complaint !== undefined) problems.add(severity, "invalid-parameter", where, `The ${complaint}.`);
       }
     }

@@ -1,11 +1,12 @@
-// Resolves the parameter values `secret:file:PATH`, `secret:env:NAME` and Pacemaker's `lrm://` on this node. They are read for each call, so rotation needs no
-// restart.
+// Resolves the parameter values `secret:cluster:NAME`, `secret:file:PATH`, `secret:env:NAME` and Pacemaker's `lrm://` on this node. They are read for each
+// call, so rotation needs no restart.
 
 import { createHash } from "node:crypto";
 import { isAbsolute, join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { embeddedPasswords } from "../../model/embedded-passwords.ts";
+import { referencedSecret } from "../../model/records/cluster-secrets.ts";
 import { isDistinctive, PACEMAKER_SECRET } from "../../model/secrets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
@@ -18,6 +19,15 @@ const MAX_SECRET_BYTES = 65_536;
 const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
 const PACEMAKER_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
+const ONLY_IN_CLUSTER = "is available only to the resources, fence devices and alerts that a node runs. Use a file.";
+
+export type SecretLookup =
+  | { readonly secret: string }
+  /** `former`: an outdated value that this owner may use, because it has to stop a service or to fence. */
+  | { readonly problem: string; readonly former?: string };
+
+/** Reads a secret of the cluster for the resource, device or alert `owner`. */
+export type ReadSecret = (name: string, owner: string) => Promise<SecretLookup>;
 
 export interface ResolvedParameters<Value> {
   readonly given: Readonly<Record<string, Value | string>>;
@@ -33,23 +43,25 @@ export async function resolveSecrets<Value>(
   given: Readonly<Record<string, Value>>,
   who?: string,
   owner = who ?? "",
+  readSecret?: ReadSecret,
 ): Promise<ResolvedParameters<Value>> {
   return await resolveWith(given, async (name, value) => {
-    const found = await lookUp(value, name, owner, PACEMAKER_DIRECTORY);
-    if (found !== undefined && "problem" in found && who !== undefined)
-      throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
+    const found = await lookUp(value, name, owner, { readSecret, pacemakerDirectory: PACEMAKER_DIRECTORY });
+    if (found === undefined || "secret" in found) return found;
+    if (found.former !== undefined) return { secret: found.former };
+    if (who !== undefined) throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
     return found;
   });
 }
 
 /** Resolves the secrets of running resources. It keeps their last values, in memory only, so that a service can still be stopped when one is gone. */
 export class ResourceSecrets {
-  readonly #pacemakerDirectory: string;
+  readonly #sources: Sources;
   /** By resource, then by parameter and reference: the last value, and the one before it, which the service may still print. */
   readonly #values = new Map<string, Map<string, readonly string[]>>();
 
-  constructor(pacemakerDirectory = PACEMAKER_DIRECTORY) {
-    this.#pacemakerDirectory = pacemakerDirectory;
+  constructor(readSecret?: ReadSecret, pacemakerDirectory = PACEMAKER_DIRECTORY) {
+    this.#sources = { readSecret, pacemakerDirectory };
   }
 
   /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted from `given`. */
@@ -61,11 +73,11 @@ export class ResourceSecrets {
     const former: string[] = [];
 
     const resolved = await resolveWith(given, async (name, value) => {
-      const found = await lookUp(value, name, resource, this.#pacemakerDirectory);
+      const found = await lookUp(value, name, resource, this.#sources);
       if (found === undefined) return undefined;
       if ("problem" in found) problems.push(formatMissing(name, found.problem));
 
-      const [secret, before] = this.#remember(
+      const [secret = "problem" in found ? found.former : undefined, before] = this.#remember(
         resource,
         `${name}=${value}`,
         "secret" in found ? found.secret : undefined,
@@ -94,12 +106,15 @@ export class ResourceSecrets {
   }
 }
 
-type Found = { readonly secret: string } | { readonly problem: string };
+interface Sources {
+  readonly readSecret: ReadSecret | undefined;
+  readonly pacemakerDirectory: string;
+}
 
 /** `find` returns undefined for a value that is no reference. */
 async function resolveWith<Value>(
   given: Readonly<Record<string, Value>>,
-  find: (name: string, value: string) => Promise<Found | undefined>,
+  find: (name: string, value: string) => Promise<SecretLookup | undefined>,
 ): Promise<ResolvedParameters<Value>> {
   const values: [string, Value | string][] = [];
   const secrets: string[] = [];
@@ -129,8 +144,10 @@ async function lookUp(
   value: string,
   name: string,
   owner: string,
-  pacemakerDirectory: string,
-): Promise<Found | undefined> {
+  { readSecret, pacemakerDirectory }: Sources,
+): Promise<SecretLookup | undefined> {
+  const secret = referencedSecret(value);
+  if (secret !== undefined) return (await readSecret?.(secret, owner)) ?? { problem: `${value} ${ONLY_IN_CLUSTER}` };
   if (value === PACEMAKER_SECRET) return await fromPath(join(pacemakerDirectory, baseId(owner), name), fromPacemaker);
 
   const [all, kind, where = ""] = REFERENCE.exec(value) ?? [];
@@ -138,7 +155,7 @@ async function lookUp(
   return kind === "env" ? fromEnvironment(where) : await fromPath(where, fromFile);
 }
 
-async function fromPath(path: string, read: (path: string) => Promise<Found>): Promise<Found> {
+async function fromPath(path: string, read: (path: string) => Promise<SecretLookup>): Promise<SecretLookup> {
   if (!isAbsolute(path)) return { problem: `${path} is not an absolute path. Begin it with "/".` };
   try {
     return await (isForeign(path)
@@ -150,7 +167,7 @@ async function fromPath(path: string, read: (path: string) => Promise<Found>): P
   }
 }
 
-async function fromPacemaker(path: string): Promise<Found> {
+async function fromPacemaker(path: string): Promise<SecretLookup> {
   const found = await fromFile(path);
   const signPath = `${path}.sign`;
   if ("problem" in found || (await visibleFacts(signPath)) === undefined) return found;
@@ -163,7 +180,7 @@ async function fromPacemaker(path: string): Promise<Found> {
 }
 
 /** Strips one trailing line break. */
-async function fromFile(path: string): Promise<Found> {
+async function fromFile(path: string): Promise<SecretLookup> {
   const facts = ownFacts(path) ?? (await fileCall("stat", path));
   // Opening anything else could have side effects.
   if (facts.type !== "file") return { problem: `${path} is not a regular file.` };
@@ -174,7 +191,7 @@ async function fromFile(path: string): Promise<Found> {
   return secret === "" ? { problem: `${path} is empty.` } : { secret };
 }
 
-function fromEnvironment(name: string): Found {
+function fromEnvironment(name: string): SecretLookup {
   const secret = process.env[name];
   return secret === undefined ? { problem: `the environment of Systole has no ${name}.` } : { secret };
 }

@@ -15,7 +15,7 @@ import { canFence, PROVIDES, targetName, UNFENCING } from "../../services/fencer
 import type { CallPlan } from "../calls/calls.ts";
 import { devicePlan } from "../calls/devices.ts";
 import { redact } from "../catalogue/redact.ts";
-import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { type ReadSecret, resolveSecrets } from "../catalogue/secret-references.ts";
 import { dieWithParentPrefix } from "../sandbox/privileges.ts";
 import { cutsOff, type FenceAgent, fenceAgentRefusal, InstalledFenceAgents } from "./installed-fence-agents.ts";
 
@@ -44,15 +44,19 @@ export class FenceAgents {
     return cutsOff(await this.#usable({ id: type, type, parameters: {} }, deps));
   }
 
-  plan(call: DeviceCall, childEnvironment: RunContext["childEnvironment"]): CallPlan<DeviceOutcome> {
-    return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }));
+  plan(
+    call: DeviceCall,
+    childEnvironment: RunContext["childEnvironment"],
+    readSecret?: ReadSecret,
+  ): CallPlan<DeviceOutcome> {
+    return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }, readSecret));
   }
 
-  async #perform(call: DeviceCall, deps: RunContext): Promise<DeviceOutcome> {
+  async #perform(call: DeviceCall, deps: RunContext, readSecret?: ReadSecret): Promise<DeviceOutcome> {
     const { device: configured, verb, target } = call;
     // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
-    const { given, secrets } = await resolveSecrets(configured.parameters, configured.id);
+    const { given, secrets } = await resolveSecrets(configured.parameters, configured.id, configured.id, readSecret);
     const device = { ...configured, parameters: given };
     const agent = await this.#usable(device, deps);
     const fencesStorage = cutsOff(agent);

@@ -12,7 +12,7 @@ import { alertsSection } from "../../services/alerts/sinks.ts";
 import { ownParameters } from "../../services/fencer/devices.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters as validateParameters } from "../catalogue/parameters.ts";
-import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { type ReadSecret, resolveSecrets } from "../catalogue/secret-references.ts";
 import { resourcesOf } from "../catalogue/used.ts";
 import { PluginError } from "../plugin-error.ts";
 
@@ -66,9 +66,10 @@ export async function parameterMismatch(
   manifest: Manifest,
   { id, parameters }: Use,
   who: string,
+  readSecret?: ReadSecret,
 ): Promise<string | undefined> {
   try {
-    validateParameters(manifest.parameters, (await resolveSecrets(parameters, undefined, id)).given, who);
+    validateParameters(manifest.parameters, (await resolveSecrets(parameters, undefined, id, readSecret)).given, who);
     return undefined;
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;

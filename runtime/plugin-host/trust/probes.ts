@@ -91,11 +91,12 @@ export class Probes {
     if (candidate.kind === "arbiter" && arbiter?.plugin === candidate.name)
       uses.push({ id: "The arbiter", parameters: arbiter.parameters });
     const configured = uses.map(async (use) => {
-      const fitsNow = present !== undefined && (await parameterMismatch(present, use, "")) === undefined;
-      return fitsNow ? await parameterMismatch(candidate, use, `${use.id} as configured`) : undefined;
+      const fitsNow =
+        present !== undefined && (await parameterMismatch(present, use, "", deps.readSecret)) === undefined;
+      return fitsNow ? await parameterMismatch(candidate, use, `${use.id} as configured`, deps.readSecret) : undefined;
     });
     const started = (candidate.kind === "resource-agent" ? this.#started(candidate.name, uses) : []).map((use) =>
-      parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`),
+      parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`, deps.readSecret),
     );
     const mismatches = [...new Set(await Promise.all([...configured, ...started]))].filter(
       (text) => text !== undefined,

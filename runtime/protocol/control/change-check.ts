@@ -5,7 +5,12 @@ import type { Problem } from "../../model/validate/problem.ts";
 import type { ApiParams, Hello } from "./schema.ts";
 
 const NO_AGENT: ReadonlySet<string> = new Set(["plugin-missing", "agent-unsupported"]);
-const LIKELY_TYPOS: ReadonlySet<string> = new Set([...NO_AGENT, "unknown-parameter", "missing-parameter"]);
+const LIKELY_TYPOS: ReadonlySet<string> = new Set([
+  ...NO_AGENT,
+  "unknown-parameter",
+  "missing-parameter",
+  "unknown-secret",
+]);
 
 export interface CheckScope {
   /** The change edits single elements. Otherwise it replaces the whole configuration. */

@@ -48,6 +48,7 @@ import {
   signature,
   verificationSchema,
 } from "./plugins.ts";
+import { SECRET_METHODS } from "./secrets.ts";
 import { statusSchema } from "./status.ts";
 import { tracedCallSchema } from "./traced-calls.ts";
 
@@ -308,6 +309,7 @@ export const API = {
     result: Type.Object({ nodes: Type.Array(healthCheckSchema) }, closed),
   },
   ...MEMBER_METHODS,
+  ...SECRET_METHODS,
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,

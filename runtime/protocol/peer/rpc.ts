@@ -18,6 +18,7 @@ import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { ownObservationSchema, publicationSchema } from "./readiness.ts";
+import { revisionSchema, SECRETS_PER_RESPONSE, secretNameSchema, secretSchema } from "./secrets.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
 import type { Immutable } from "./type-equality.ts";
@@ -53,6 +54,21 @@ const METHODS = {
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text }, timeoutMs: 45_000 },
   /** Takes one step of a settings change: writes and syncs a small file, perhaps on a busy disk. */
   settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
+  /** Stores a revision of a secret before its record is committed: writes and syncs a small file. Needs feature level 6. */
+  stage: { params: { secret: secretSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
+  /** Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. Needs feature level 6. */
+  secrets: {
+    params: { revisions: Type.Array(revisionSchema) },
+    result: { secrets: Type.Array(secretSchema, { maxItems: SECRETS_PER_RESPONSE }) },
+    timeoutMs: 2_000,
+  },
+  /** Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its configuration has this version. Needs feature level 6. */
+  holdings: {
+    params: { version: versionSchema },
+    result: { current: Type.Array(secretNameSchema), outdated: Type.Array(secretNameSchema) },
+    timeoutMs: 10_000,
+    isDiagnostic: true,
+  },
   /** Searches the event history. An idle node responds in a fraction of the timeout. */
   events: {
     params: { question: eventQuerySchema },

@@ -343,6 +343,9 @@ export class FakeNode {
         return { accepted: true };
       },
       invite: () => ({ token: "", untilEpochMs: 0 }),
+      "secret-set": () => ({ confirmed: [], unconfirmed: [] }),
+      "secret-delete": () => ({ confirmed: [], unconfirmed: [] }),
+      "secret-list": () => ({ secrets: [], hasQuorum: true }),
       "member-list": () => ({ nodes: [] }),
       "member-add": () => ({ id: 4, nodes: [], absent: [] }),
       "member-remove": () => ({ nodes: [], absent: [] }),

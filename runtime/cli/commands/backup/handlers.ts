@@ -12,10 +12,12 @@ export async function runBackup(
   file: string,
 ): Promise<void> {
   const result = await withClient(io, options, (client) => backup(client, file, options));
-  const { node, cluster, version, changes, primary } = result;
+  const { node, cluster, version, changes, primary, omittedSecrets } = result;
   const warning = `${node} has no quorum: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;
   const text = `${file} has configuration ${formatVersion(version)} of cluster ${cluster} and ${formatChanges(changes)}. It has secrets: keep it as you keep the cluster key.`;
-  printResult(io, options, { file, ...result }, text, primary ? [] : [warning]);
+  const omitted = `The backup does not have the values of these secrets, so keep them elsewhere: ${omittedSecrets.join(", ")}.`;
+  const lines = [...(primary ? [] : [warning]), ...(omittedSecrets.length === 0 ? [] : [omitted])];
+  printResult(io, options, { file, ...result }, text, lines);
 }
 
 export interface RestoreFlags extends RestoreOptions {
@@ -24,11 +26,13 @@ export interface RestoreFlags extends RestoreOptions {
 
 export async function runRestore(io: CliIo, options: RestoreFlags, file: string, configFile: string): Promise<void> {
   const { restoredNode, ...result } = await restore(file, configFile, options);
-  const { cluster, version, changes, aside } = result;
+  const { cluster, version, changes, aside, missingSecrets } = result;
   const when = formatInstant(Math.floor(result.takenEpochMs / 1000));
+  const missing = `${restoredNode} lacks the values of these secrets: ${missingSecrets.join(", ")}. When the cluster runs, set those that no node has: "systole secret set NAME".`;
   const lines = [
     `${restoredNode} has configuration ${formatVersion(version)} of cluster ${cluster} as of ${when}, and ${formatChanges(changes)}.`,
     ...(aside === undefined ? [] : [`The previous data is in ${aside}.`]),
+    ...(missingSecrets.length === 0 ? [] : [missing]),
   ];
   const next = `Restore it on all other nodes too before you start any: a node that keeps an old store can undo the restore.`;
   printResult(io, options, result, next, lines);

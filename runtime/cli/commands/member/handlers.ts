@@ -57,7 +57,7 @@ export async function runAdd(io: CliIo, options: AddFlags, name: string): Promis
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {
   const done = await withClient(io, options, (session) => removeMember(session, node));
-  const text = `${node} does not belong to the cluster any more. Its files are still on its machine: delete them, or never start it again with them.`;
+  const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: delete them, or never start it again with them.`;
   printResult(io, options, done, text, absentLines(done.absent));
 }
 

@@ -25,7 +25,7 @@ export class Deliveries {
     if (this.#reported.has(key)) return false;
 
     this.#reported.add(key);
-    const text = `${operation.action} of ${resource} is not sent to ${node.name}, whose older release cannot receive such long names or so many parameters. Upgrade ${node.name}.`;
+    const text = `${operation.action} of ${resource} is not sent to ${node.name}, whose older release cannot receive a secret of the cluster, such long names or so many parameters. Upgrade ${node.name}.`;
     context.report({ kind: "operation", code: "node-too-old", text, severity: "error", node: node.name, resource });
     return false;
   }

@@ -82,7 +82,7 @@ test("a modified or foreign file is refused with a message", async () => {
 test("a restored store starts with configuration, history and requests, and waits for no other node", async () => {
   const state = fresh();
   const backup = backupOf(20);
-  assert.deepEqual(await restoreBackup(state, backup, false), { aside: undefined });
+  assert.equal((await restoreBackup(state, backup, false)).aside, undefined);
   const { initial, close } = await opened(state);
   assert.deepEqual(initial.cib, backup.snapshot.cib);
   assert.deepEqual(initial.history, backup.snapshot.history);

@@ -45,7 +45,7 @@ test("Pacemaker's secret is read from the directory of its resource, if it match
   mkdirSync(join(directory, "db"));
   writeFileSync(file, "hush\n");
   writeFileSync(`${file}.sign`, `${createHash("md5").update("hush").digest("hex")}\n`);
-  const resolve = () => new ResourceSecrets(directory).resolve("db:1", { password: "lrm://" });
+  const resolve = () => new ResourceSecrets(undefined, directory).resolve("db:1", { password: "lrm://" });
   assert.deepEqual(await resolve(), { given: { password: "hush" }, secrets: ["hush"] });
 
   writeFileSync(file, "other\n");

@@ -1,0 +1,51 @@
+// Control API handlers for the cluster's secrets, and the check of references to them.
+
+import { recordedWho } from "../client/caller.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import { secretRecords, secretReference, secretUses, setCommand } from "../model/records/cluster-secrets.ts";
+import { type Place, type Problem, Problems } from "../model/validate/problem.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { type OperationsDeps, SecretOperations } from "../node/secrets/operations.ts";
+import type { SECRET_METHODS } from "../protocol/control/secrets.ts";
+import { operatorEvent } from "./operator-actions.ts";
+import type { ApiHandlers } from "./server.ts";
+
+export function secretHandlers(
+  deps: OperationsDeps & { readonly host: Pick<NodeHost, "emit"> },
+  refuseWhenStopping: () => void,
+): Pick<ApiHandlers, keyof typeof SECRET_METHODS> {
+  const operations = new SecretOperations(deps);
+  return {
+    "secret-list": () => operations.list(),
+    "secret-set": async (request, { user }) => {
+      refuseWhenStopping();
+      const who = recordedWho(request.who, user);
+      const result = await operations.set({ ...request, who });
+      deps.host.emit(operatorEvent(`${who} has set the secret ${request.name}`));
+      return result;
+    },
+    "secret-delete": async (request, { user }) => {
+      refuseWhenStopping();
+      const who = recordedWho(request.who, user);
+      const result = await operations.delete({ ...request, who });
+      deps.host.emit(operatorEvent(`${who} has deleted the secret ${request.name}`));
+      return result;
+    },
+  };
+}
+
+/** Gives a path that begins with `//`. */
+const ANYWHERE: Place = { parent: undefined, name: "", id: undefined };
+
+/** The references in a <configuration> to secrets that the cluster does not have. */
+export function unknownSecretProblems(configuration: Element, cib: Element): Problem[] {
+  const records = secretRecords(cib);
+  const problems = new Problems();
+  for (const { name, owner } of secretUses(configuration)) {
+    if (records.has(name)) continue;
+    const place = { parent: ANYWHERE, name: owner.name, id: owner.attributes["id"] };
+    const text = `${secretReference(name)} is not set. Run "${setCommand(name)}" first.`;
+    problems.add("warning", "unknown-secret", place, text);
+  }
+  return problems.list();
+}

@@ -1,0 +1,101 @@
+// Input and output of `systole secret`.
+
+import { isUtf8 } from "node:buffer";
+import { checkSecretName, deleteSecret, listSecrets, setSecret } from "../../../client/cluster/secrets.ts";
+import { MAX_SECRET_BYTES, secretReference } from "../../../model/records/cluster-secrets.ts";
+import { formatInstant } from "../../../model/values/iso8601.ts";
+import { readFileBounded } from "../../../os/bounded-read.ts";
+import { errorText, hasCode, refused, SystoleError } from "../../../os/errors.ts";
+import type { ApiResult } from "../../../protocol/control/schema.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { columns, span } from "../../render/text.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
+
+export interface SetFlags extends SessionOptions {
+  readonly file?: string;
+}
+
+export interface DeleteFlags extends SessionOptions {
+  readonly force?: true;
+}
+
+/** Asks twice, because nobody sees a typo. */
+async function promptValue(io: CliIo, name: string): Promise<string> {
+  const value = await io.ask(`Value of ${name}: `, { isHidden: true });
+  const repeated = value === undefined ? undefined : await io.ask("Repeat it: ", { isHidden: true });
+
+  if (value === undefined || repeated === undefined) throw refused("not-confirmed", "Cancelled. Nothing was changed.");
+  if (value !== repeated) throw refused("not-confirmed", "The two values differ. Nothing was changed.");
+  return value;
+}
+
+/** Strips one trailing line break, as `secret:file:` does. */
+async function readValue(io: CliIo, file: string): Promise<string> {
+  const source = file === "-" ? "Standard input" : file;
+  const maxBytes = MAX_SECRET_BYTES + "\r\n".length;
+
+  let bytes: Uint8Array;
+  try {
+    bytes = file === "-" ? await io.readStdin(maxBytes) : readFileBounded(file, maxBytes);
+  } catch (error) {
+    throw new SystoleError("file-unreadable", `${source} cannot be read (${errorText(error)}). Nothing was changed.`);
+  }
+
+  if (!isUtf8(bytes))
+    throw new SystoleError("not-utf8", `${source} is not text in UTF-8. Encode it with base64. Nothing was changed.`);
+  return new TextDecoder().decode(bytes).replace(/\r?\n$/, "");
+}
+
+export async function runSet(io: CliIo, options: SetFlags, name: string): Promise<void> {
+  checkSecretName(name);
+  const { file = "-" } = options;
+  const value = file === "-" && io.inIsTerminal ? await promptValue(io, name) : await readValue(io, file);
+
+  const result = await withClient(io, options, (session) => setSecret(session, name, value));
+  const { confirmed, unconfirmed } = result;
+  const reference = secretReference(name);
+  const lines = [
+    ...(confirmed.length === 0 ? [] : [`Stored on ${confirmed.join(", ")}.`]),
+    ...(unconfirmed.length === 0 ? [] : [`Not confirmed by ${unconfirmed.join(", ")}. A node fetches it on return.`]),
+  ];
+  printResult(io, options, { name, reference, ...result }, `${name} is set. Refer to it as ${reference}`, lines);
+}
+
+export async function runDelete(io: CliIo, options: DeleteFlags, name: string): Promise<void> {
+  const result = await withClient(io, options, (session) => deleteSecret(session, name, options)).catch(
+    (error: unknown) => {
+      throw hasCode(error, "needed") ? refused("needed", error.message.replace(/\.$/, ", or add --force.")) : error;
+    },
+  );
+
+  const { unconfirmed } = result;
+  const pending = `Not yet erased on ${unconfirmed.join(", ")}. A node erases it when it is online and runs nothing that was started with it.`;
+  printResult(io, options, { name, ...result }, `${name} is deleted.`, unconfirmed.length === 0 ? [] : [pending]);
+}
+
+function formatNodes({ missingOn, unknownOn }: ApiResult<"secret-list">["secrets"][number]): string {
+  const parts = [
+    ...(missingOn.length === 0 ? [] : [`missing on ${missingOn.join(", ")}`]),
+    ...(unknownOn.length === 0 ? [] : [`no response from ${unknownOn.join(", ")}`]),
+  ];
+  return parts.join("; ") || "on all nodes";
+}
+
+export async function runList(io: CliIo, options: SessionOptions): Promise<void> {
+  const result = await withClient(io, options, listSecrets);
+
+  const rows = result.secrets.map((secret) => {
+    const { name, changedEpochMs, usedBy } = secret;
+    const changed = changedEpochMs === undefined ? "not set" : formatInstant(Math.floor(changedEpochMs / 1000));
+    const users = usedBy.length === 0 ? "unused" : `used by ${usedBy.join(", ")}`;
+    return [name, changed, formatNodes(secret), users].map((cell) => span(cell));
+  });
+  const text = columns(rows, "  ", renderOptions(io)).join("\n") || 'No secrets. Add one: "systole secret set NAME".';
+  printResult(
+    io,
+    options,
+    result,
+    text,
+    result.hasQuorum ? [] : ["This node has no quorum: the list may be outdated."],
+  );
+}

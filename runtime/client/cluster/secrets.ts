@@ -1,0 +1,48 @@
+// Sets, lists and deletes the cluster's secrets.
+
+import { isValidSecretName, MAX_SECRET_BYTES } from "../../model/records/cluster-secrets.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { Connection } from "../connection.ts";
+import type { Session } from "../session.ts";
+
+/** Every member syncs a file, and may be busy. */
+const SECRET_TIMEOUT_MS = 60_000;
+
+/** The message does not repeat the name: `NAME=VALUE` is a likely mistake. @throws SystoleError `usage` */
+export function checkSecretName(name: string): void {
+  if (isValidSecretName(name)) return;
+  const text =
+    'The name of a secret has up to 200 letters, digits, "_", "." and "-", and does not begin with the last two. Nothing was changed.';
+  throw new SystoleError("usage", text);
+}
+
+function valueProblem(value: string): string | undefined {
+  if (value === "") return "is empty";
+  if (value.includes("\0")) return "has a zero byte, which no program could be given";
+  return Buffer.byteLength(value) > MAX_SECRET_BYTES ? `has more than ${MAX_SECRET_BYTES} bytes` : undefined;
+}
+
+/** Creates a secret or replaces its value. `confirmed` lists the nodes that have it on disk. The others fetch it when they return. */
+export async function setSecret(session: Session, name: string, value: string): Promise<ApiResult<"secret-set">> {
+  checkSecretName(name);
+  const problem = valueProblem(value);
+  if (problem !== undefined) throw new SystoleError("bad-value", `The value ${problem}. Nothing was changed.`);
+
+  return await session.call("secret-set", { who: session.who, name, value }, { timeoutMs: SECRET_TIMEOUT_MS });
+}
+
+/** `force` deletes it although the configuration refers to it. `confirmed` lists the nodes that have erased the value. */
+export async function deleteSecret(
+  session: Session,
+  name: string,
+  { force = false }: { readonly force?: boolean } = {},
+): Promise<ApiResult<"secret-delete">> {
+  checkSecretName(name);
+  return await session.call("secret-delete", { who: session.who, name, force }, { timeoutMs: SECRET_TIMEOUT_MS });
+}
+
+/** Never with their values. */
+export function listSecrets(connection: Connection): Promise<ApiResult<"secret-list">> {
+  return connection.call("secret-list", {}, { timeoutMs: SECRET_TIMEOUT_MS });
+}

@@ -1,0 +1,117 @@
+// The cluster's secrets as the CIB knows them: the references `secret:cluster:NAME`, and for each secret a record that names its current revision.
+//
+// A revision is random, so it says nothing about the value. The records are safety state (safety-state.ts). See docs/internals/secrets.md.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { isRecord } from "../../kernel/objects.ts";
+import { CRM_CONFIG, configSection } from "../cib/sections.ts";
+import { compareText, tryParseJson } from "../values/text.ts";
+import { CLUSTER_SECRET, safetyRecords } from "./safety-state.ts";
+
+/** An older node would pass a reference to its agent as the password. */
+export const SECRETS_FEATURE_LEVEL = 6;
+/** Begins the id of each request that a node makes for its secrets. */
+export const SECRET_REQUEST = "secret:";
+
+export const SECRET_NAME_PATTERN = "^[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
+export const MAX_SECRET_BYTES = 65_536;
+export const MAX_SECRETS = 4_096;
+
+const REFERENCE_PREFIX = "secret:cluster:";
+export const REVISION_PATTERN = "^[0-9a-f]{32}$";
+
+export interface SecretRecord {
+  readonly revision: string;
+  readonly changedEpochMs: number;
+}
+
+export function secretReference(name: string): string {
+  return `${REFERENCE_PREFIX}${name}`;
+}
+
+/** Undefined if the value is no reference to a secret of the cluster. */
+export function referencedSecret(value: string): string | undefined {
+  return value.startsWith(REFERENCE_PREFIX) ? value.slice(REFERENCE_PREFIX.length) : undefined;
+}
+
+export function isValidSecretName(name: string): boolean {
+  return new RegExp(SECRET_NAME_PATTERN).test(name);
+}
+
+/** A reference may hold any text, which must not end up in a command for the operator. */
+export function setCommand(name: string): string {
+  return `systole secret set ${isValidSecretName(name) ? name : "NAME"}`;
+}
+
+const recordsByProperties = new WeakMap<Element, ReadonlyMap<string, SecretRecord>>();
+
+/** By name. A damaged record counts as absent. */
+export function secretRecords(cib: Element): ReadonlyMap<string, SecretRecord> {
+  const properties = configSection(cib, "crm_config") ?? cib;
+  const records = recordsByProperties.get(properties) ?? readRecords(cib);
+  recordsByProperties.set(properties, records);
+  return records;
+}
+
+function readRecords(cib: Element): ReadonlyMap<string, SecretRecord> {
+  const records = new Map<string, SecretRecord>();
+  for (const { kind, name, pair } of safetyRecords(cib)) {
+    const parsed = kind === CLUSTER_SECRET ? tryParseJson(pair.attributes["value"] ?? "") : undefined;
+    if (!isRecord(parsed)) continue;
+
+    const { revision, changedEpochMs } = parsed;
+    const secret = name.slice(kind.name.length);
+    const isRevision = typeof revision === "string" && new RegExp(REVISION_PATTERN).test(revision);
+    if (isRevision && isValidSecretName(secret) && typeof changedEpochMs === "number")
+      records.set(secret, { revision, changedEpochMs });
+  }
+  return records;
+}
+
+/** Writes the record, or (undefined) removes it. */
+export function secretRecordEdit(cib: Element, secret: string, record: SecretRecord | undefined): CibEdit {
+  const name = `${CLUSTER_SECRET.name}${secret}`;
+  const path = safetyRecords(cib).find((one) => one.name === name)?.path ?? [
+    ...CRM_CONFIG,
+    { name: "cluster_property_set", id: "systole-cluster" },
+    { name: "nvpair", id: name },
+  ];
+  if (record === undefined) return { edit: "delete", path };
+  return { edit: "set", path, attributes: { name, value: JSON.stringify(record) } };
+}
+
+export interface SecretUse {
+  readonly name: string;
+  /** The resource, template or alert whose parameter refers to it. */
+  readonly owner: Element;
+}
+
+const SECTIONS: ReadonlySet<string> = new Set(["resources", "alerts", "rsc_defaults", "op_defaults"]);
+const OWNERS: ReadonlySet<string> = new Set(["primitive", "template", "group", "clone", "master", "bundle", "alert"]);
+
+/** Every reference in a <configuration>, whether or not a rule selects it now. */
+export function secretUses(configuration: Element | undefined): SecretUse[] {
+  const uses: SecretUse[] = [];
+  const visit = (each: Element, owner: Element): void => {
+    const name = each.name === "nvpair" ? referencedSecret(each.attributes["value"] ?? "") : undefined;
+    if (name !== undefined) uses.push({ name, owner });
+    for (const child of each.children) visit(child, OWNERS.has(child.name) ? child : owner);
+  };
+
+  for (const section of configuration?.children ?? []) if (SECTIONS.has(section.name)) visit(section, section);
+  return uses;
+}
+
+export function ownerId({ owner }: SecretUse): string {
+  return owner.attributes["id"] ?? owner.name;
+}
+
+/** The secrets that have a record or a reference, sorted by name, each with the ids of its users. */
+export function secretUsers(cib: Element): ReadonlyMap<string, readonly string[]> {
+  const users = new Map([...secretRecords(cib).keys()].map((name) => [name, new Set<string>()]));
+  for (const use of secretUses(childNamed(cib, "configuration")))
+    users.set(use.name, (users.get(use.name) ?? new Set<string>()).add(ownerId(use)));
+
+  return new Map([...users].sort(([a], [b]) => compareText(a, b)).map(([name, ids]) => [name, [...ids]]));
+}

@@ -1,0 +1,188 @@
+// Sets, deletes and lists the cluster's secrets. A value is on the disk of every member before its record is committed.
+
+import { randomBytes, randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion, QuorumState } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import {
+  MAX_SECRET_BYTES,
+  MAX_SECRETS,
+  SECRET_REQUEST,
+  SECRETS_FEATURE_LEVEL,
+  secretRecordEdit,
+  secretRecords,
+  secretUsers,
+} from "../../model/records/cluster-secrets.ts";
+import { epochMs } from "../../os/clock.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import type { RpcResult } from "../../protocol/peer/rpc.ts";
+import type { Secret } from "../../protocol/peer/secrets.ts";
+import type { PeerRpc } from "../rpc/peer-rpc.ts";
+import { configurationVersion } from "./replica.ts";
+
+/** Every other change of the configuration makes an attempt stale. */
+const MAX_ATTEMPTS = 20;
+const PAUSE_MS_PER_ATTEMPT = 20;
+
+export interface OperationsDeps {
+  readonly host: {
+    readonly cib: Element;
+    readonly standing: QuorumState | undefined;
+    readonly rpc: Pick<PeerRpc, "self" | "call">;
+    change(request: ChangeRequest): Promise<ChangeOutcome>;
+  };
+  readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
+}
+
+/** Undefined for a node that is absent or silent. */
+type Holdings = RpcResult<"holdings"> | undefined;
+type NodeHoldings = readonly { readonly node: string; readonly holdings: Holdings }[];
+
+function nodesWhere(all: NodeHoldings, matches: (holdings: Holdings) => boolean): string[] {
+  return all.filter(({ holdings }) => matches(holdings)).map(({ node }) => node);
+}
+
+function confirmations(all: NodeHoldings, confirms: (holdings: NonNullable<Holdings>) => boolean) {
+  const confirmed = nodesWhere(all, (holdings) => holdings !== undefined && confirms(holdings));
+  return { confirmed, unconfirmed: all.map(({ node }) => node).filter((node) => !confirmed.includes(node)) };
+}
+
+export class SecretOperations {
+  readonly #deps: OperationsDeps;
+  /** Concurrent changes would only make each other stale. */
+  readonly #inTurn = concurrencyLimit(1);
+
+  constructor(deps: OperationsDeps) {
+    this.#deps = deps;
+  }
+
+  /** @throws SystoleError `no-quorum`, `node-too-old`, `too-large`, `secret-unstored`, `stale`, `unknown` */
+  async set({ who, name, value }: ApiParams<"secret-set">): Promise<ApiResult<"secret-set">> {
+    if (Buffer.byteLength(value) > MAX_SECRET_BYTES)
+      throw new SystoleError("too-large", `The value has more than ${MAX_SECRET_BYTES} bytes. Nothing was changed.`);
+
+    const version = await this.#commit(who, `The secret ${name} has a new value.`, async (cib) => {
+      const records = secretRecords(cib);
+      if (records.size >= MAX_SECRETS && !records.has(name))
+        throw new SystoleError("too-large", `The cluster has ${MAX_SECRETS} secrets, which is the limit. Delete one.`);
+
+      const revision = randomBytes(16).toString("hex");
+      await this.#stage({ name, revision, base: configurationVersion(cib), value });
+      return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
+    });
+
+    return confirmations(await this.#collectHoldings(version), ({ current }) => current.includes(name));
+  }
+
+  /** @throws SystoleError `no-quorum`, `node-too-old`, `not-found`, `needed`, `stale`, `unknown` */
+  async delete({ who, name, force }: ApiParams<"secret-delete">): Promise<ApiResult<"secret-delete">> {
+    const version = await this.#commit(who, `The secret ${name} is deleted.`, async (cib) => {
+      const records = secretRecords(cib);
+      if (!records.has(name))
+        throw new SystoleError("not-found", `There is no secret ${name}.${didYouMean(name, [...records.keys()])}`);
+
+      const users = secretUsers(cib).get(name) ?? [];
+      if (users.length > 0 && force !== true) {
+        const text = `The secret ${name} was not deleted, because it is used by ${users.join(", ")}. Change the configuration first.`;
+        throw new SystoleError("needed", text);
+      }
+      return secretRecordEdit(cib, name, undefined);
+    });
+
+    const all = await this.#collectHoldings(version);
+    return confirmations(all, ({ current, outdated }) => !current.includes(name) && !outdated.includes(name));
+  }
+
+  async list(): Promise<ApiResult<"secret-list">> {
+    const { cib, standing } = this.#deps.host;
+    const all = await this.#collectHoldings(configurationVersion(cib));
+
+    const secrets = [...secretUsers(cib)].map(([name, usedBy]) => ({
+      name,
+      ...given({ changedEpochMs: secretRecords(cib).get(name)?.changedEpochMs }),
+      usedBy,
+      storedOn: nodesWhere(all, (holdings) => holdings?.current.includes(name) === true),
+      missingOn: nodesWhere(all, (holdings) => holdings?.current.includes(name) === false),
+      unknownOn: nodesWhere(all, (holdings) => holdings === undefined),
+    }));
+    return { secrets, hasQuorum: standing?.primary === true };
+  }
+
+  /** The edit applies to exactly the configuration that `prepare` has seen. */
+  #commit(who: string, why: string, prepare: (cib: Element) => Promise<CibEdit>): Promise<CibVersion> {
+    const { host } = this.#deps;
+    return this.#inTurn(async () => {
+      for (let attempt = 1; ; attempt += 1) {
+        this.#requireMembers();
+        const { cib } = host;
+        const edits = [await prepare(cib)];
+
+        const id = `${SECRET_REQUEST}${randomUUID()}`;
+        const outcome = await host.change({ id, edits, base: configurationVersion(cib), who, why });
+        if (outcome.outcome === "done") return outcome.version;
+        if (outcome.outcome === "unknown")
+          throw new SystoleError("unknown", `The change may or may not have been made. Repeat it. ${outcome.reason}`);
+        if (outcome.code !== "stale" || attempt === MAX_ATTEMPTS)
+          throw new SystoleError({ relayed: outcome.code }, `Nothing was changed. ${outcome.reason}`);
+
+        await sleep(Math.random() * attempt * PAUSE_MS_PER_ATTEMPT);
+      }
+    });
+  }
+
+  /** The members of a primary view, which all know secrets. */
+  #requireMembers(): readonly number[] {
+    const { standing } = this.#deps.host;
+    if (standing?.primary !== true || !standing.established)
+      throw new SystoleError("no-quorum", `Secrets cannot be changed without quorum. ${standing?.reason ?? ""}`.trim());
+
+    const { members } = standing.view;
+    const older = members.filter(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL);
+    if (older.length > 0) {
+      const names = older.map(({ id }) => this.#nameOf(id)).join(", ");
+      const text = `Nothing was changed: the older release on ${names} cannot store secrets. Upgrade all nodes first.`;
+      throw new SystoleError("node-too-old", text);
+    }
+    return members.map(({ id }) => id);
+  }
+
+  async #stage(secret: Secret): Promise<void> {
+    const { rpc } = this.#deps.host;
+    const staging = this.#requireMembers().map(async (id) => {
+      const { problem } = (await rpc.call(id, "stage", { secret })) ?? { problem: "It did not respond." };
+      return problem === undefined ? [] : [`${this.#nameOf(id)} has not stored the value. ${problem}`];
+    });
+
+    const problems = (await Promise.all(staging)).flat();
+    if (problems.length > 0)
+      throw new SystoleError(
+        "secret-unstored",
+        `Nothing was changed. ${problems.join(" ")} Repair that, and try again.`,
+      );
+  }
+
+  /** What each node has, once its configuration has reached that version. */
+  #collectHoldings(version: CibVersion): Promise<NodeHoldings> {
+    const { host, config } = this.#deps;
+    const members = host.standing?.view.members ?? [];
+    const responds = (node: number) =>
+      node === host.rpc.self ||
+      members.some(({ id, featureLevel }) => id === node && featureLevel >= SECRETS_FEATURE_LEVEL);
+
+    const params = { version: { ...version, numUpdates: 0 } };
+    return Promise.all(
+      config.nodes.map(async ({ id, name }) => ({
+        node: name,
+        holdings: responds(id) ? await host.rpc.call(id, "holdings", params) : undefined,
+      })),
+    );
+  }
+
+  #nameOf(node: number): string {
+    return this.#deps.config.nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
+  }
+}

@@ -1,0 +1,232 @@
+// Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions, and erases the dead ones.
+// docs/internals/secrets.md has the protocol.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import type { Timers } from "../../kernel/driver.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { CibVersion, QuorumState } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
+import { baseId, fenceDevicesOf } from "../../model/cib/resources.ts";
+import {
+  SECRETS_FEATURE_LEVEL,
+  secretRecords,
+  secretReference,
+  secretUsers,
+  setCommand,
+} from "../../model/records/cluster-secrets.ts";
+import { poll } from "../../os/poll.ts";
+import type { PluginHost, SecretLookup } from "../../plugin-host/contracts.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { RpcResult } from "../../protocol/peer/rpc.ts";
+import { SECRETS_PER_RESPONSE } from "../../protocol/peer/secrets.ts";
+import type { PeerRpc } from "../rpc/peer-rpc.ts";
+import type { SecretFiles } from "./files.ts";
+
+/** While a value is missing, is not on the disk, or waits for the stop of a service. */
+const RETRY_MS = 2_000;
+/** A member learns of a commit within milliseconds of the node that asks. */
+const CATCH_UP_TIMEOUT_MS = 2_000;
+const MAX_FINDINGS = 100;
+
+export interface ReplicaDeps {
+  readonly host: {
+    readonly cib: Element;
+    readonly standing: QuorumState | undefined;
+    readonly rpc: Pick<PeerRpc, "self" | "serve" | "call">;
+    bug(error: unknown): void;
+  };
+  readonly files: SecretFiles;
+  readonly plugins: Pick<PluginHost, "startedParameters">;
+  readonly timers: Pick<Timers, "after">;
+  /** A call for `owner` did not get the current value. */
+  readonly onMiss: (name: string, owner: string) => void;
+  /** A missing value has been fetched. */
+  readonly onArrival: () => void;
+}
+
+/** Changes of the status do not count. */
+export function configurationVersion(cib: Element): CibVersion {
+  return { ...versionOf(cib), numUpdates: 0 };
+}
+
+export class SecretReplica {
+  readonly #deps: ReplicaDeps;
+  #seen: readonly unknown[] = [];
+  #cancelRetry: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(deps: ReplicaDeps) {
+    this.#deps = deps;
+    const { files, host } = deps;
+    host.rpc.serve("stage", async ({ secret }) => given({ problem: await files.add(secret) }));
+    host.rpc.serve("secrets", async ({ revisions }) => ({
+      secrets: revisions.flatMap((revision) => files.get(revision) ?? []).slice(0, SECRETS_PER_RESPONSE),
+    }));
+    host.rpc.serve("holdings", ({ version }) => this.#holdings(version));
+  }
+
+  /** Call after each change of the CIB or the view. */
+  changed(): void {
+    const { cib, standing } = this.#deps.host;
+    const seen = [secretRecords(cib), versionOf(cib).epoch, standing];
+    if (seen.every((part, index) => part === this.#seen[index])) return;
+
+    this.#seen = seen;
+    this.#synchronizeInBackground();
+  }
+
+  /** Whether this node can use the current value. */
+  has(name: string): boolean {
+    return this.#current(name) !== undefined;
+  }
+
+  /** Needs no quorum, and asks the members only for a value that is missing. */
+  async read(name: string, owner: string): Promise<SecretLookup> {
+    const { host, onMiss } = this.#deps;
+    const record = secretRecords(host.cib).get(name);
+    if (record !== undefined && !this.has(name)) await this.#fetch([record.revision]);
+
+    const secret = this.#current(name);
+    if (secret !== undefined) return { secret };
+
+    onMiss(name, owner);
+    const problem = `${this.#describeMissing(name)} Run "${setCommand(name)}".`;
+    return { problem, ...given({ former: this.#former(name, owner) }) };
+  }
+
+  /** For the health check. */
+  get findings(): Finding[] {
+    const missing = [...secretUsers(this.#deps.host.cib).keys()].filter((name) => !this.#isStored(name));
+    return missing.slice(0, MAX_FINDINGS).map((name) => {
+      const text = this.has(name)
+        ? `${secretReference(name)} is not on this node's disk.`
+        : this.#describeMissing(name);
+      return { topic: "cluster", text, command: setCommand(name) };
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelRetry?.();
+  }
+
+  #current(name: string): string | undefined {
+    const { host, files } = this.#deps;
+    return files.get(secretRecords(host.cib).get(name)?.revision ?? "")?.value;
+  }
+
+  #isStored(name: string): boolean {
+    const { host, files } = this.#deps;
+    return files.isDurable(secretRecords(host.cib).get(name)?.revision ?? "");
+  }
+
+  #describeMissing(name: string): string {
+    const isSet = secretRecords(this.#deps.host.cib).has(name);
+    const state = isSet ? "has no current value on this node, and no member has sent one" : "is not set";
+    return `${secretReference(name)} ${state}.`;
+  }
+
+  /** An outdated value is better than none in two cases: to stop what may be running, and to fence. */
+  #former(name: string, owner: string): string | undefined {
+    const { host, files } = this.#deps;
+    const devices = fenceDevicesOf(configurationAt(host.cib, lastWritten(host.cib)));
+    const mayFence = secretRecords(host.cib).has(name) && devices.some(({ id }) => id === baseId(owner));
+    if (!mayFence && !this.#startedWith(name).includes(owner)) return undefined;
+
+    const held = files.all.filter((secret) => secret.name === name);
+    return held.sort((a, b) => compareVersions(a.base, b.base)).at(-1)?.value;
+  }
+
+  /** The resources that may be running here with this secret, whatever the configuration says by now. */
+  #startedWith(name: string): string[] {
+    const started = [...this.#deps.plugins.startedParameters()];
+    return started.flatMap(([id, parameters]) => (Object.values(parameters).includes(secretReference(name)) ? id : []));
+  }
+
+  async #holdings(version: CibVersion): Promise<RpcResult<"holdings"> | undefined> {
+    const { host, files } = this.#deps;
+    const hasCaughtUp = () => compareVersions(configurationVersion(host.cib), version) >= 0;
+    if ((await poll(hasCaughtUp, { intervalMs: 10, timeoutMs: CATCH_UP_TIMEOUT_MS })) === undefined) return undefined;
+
+    await this.#synchronize();
+    const names = [...new Set(files.all.map(({ name }) => name))];
+    return {
+      current: names.filter((name) => this.#isStored(name)),
+      outdated: names.filter((name) => !this.#isStored(name)),
+    };
+  }
+
+  #synchronizeInBackground(): void {
+    this.#synchronize().catch((error: unknown) => this.#deps.host.bug(error));
+  }
+
+  async #synchronize(): Promise<void> {
+    const { host, files, timers } = this.#deps;
+    if (this.#isClosed) return;
+
+    const revisions = [...secretRecords(host.cib).values()].map(({ revision }) => revision);
+    await this.#fetch(revisions);
+    if (this.#isClosed) return;
+
+    const unwritten = revisions.flatMap((revision) => (files.isDurable(revision) ? [] : (files.get(revision) ?? [])));
+    await Promise.all(unwritten.map((secret) => files.add(secret)));
+    const isErased = await this.#eraseDead();
+
+    if (this.#isClosed || (isErased && revisions.every((revision) => files.isDurable(revision)))) return;
+    this.#cancelRetry ??= timers.after(RETRY_MS, () => {
+      this.#cancelRetry = undefined;
+      this.#synchronizeInBackground();
+    });
+  }
+
+  /** Resolves when all have arrived, or every member has been asked. So a member that is dying delays nothing that another one has. */
+  #fetch(revisions: readonly string[]): Promise<void> {
+    const { host, files } = this.#deps;
+    const missing = () => revisions.filter((revision) => files.get(revision) === undefined);
+    const peers = (host.standing?.view.members ?? []).filter(
+      ({ id, featureLevel }) => id !== host.rpc.self && featureLevel >= SECRETS_FEATURE_LEVEL,
+    );
+
+    return new Promise((resolve, reject) => {
+      const asked = peers.map(async ({ id }) => {
+        await this.#fetchFrom(id, missing);
+        if (missing().length === 0) resolve();
+      });
+      Promise.all(asked).then(() => resolve(), reject);
+    });
+  }
+
+  async #fetchFrom(peer: NodeId, missing: () => string[]): Promise<void> {
+    const { host, files, onArrival } = this.#deps;
+    for (let revisions = missing(); revisions.length > 0; revisions = missing()) {
+      const response = await host.rpc.call(peer, "secrets", { revisions });
+      const secrets = response?.secrets.filter(({ revision }) => revisions.includes(revision)) ?? [];
+      if (secrets.length === 0 || this.#isClosed) return;
+
+      for (const secret of secrets) void files.add(secret);
+      onArrival();
+    }
+  }
+
+  /** Resolves with false if some have to wait. */
+  async #eraseDead(): Promise<boolean> {
+    const { host, files } = this.#deps;
+    // Elsewhere, the end of the log may still be discarded.
+    if (this.#isClosed || host.standing?.primary !== true || !host.standing.established) return true;
+
+    const records = secretRecords(host.cib);
+    const version = configurationVersion(host.cib);
+    const dead = files.all.filter(
+      ({ name, revision, base }) => records.get(name)?.revision !== revision && compareVersions(base, version) < 0,
+    );
+    const unneeded = dead.filter(({ name }) =>
+      records.has(name) ? this.#isStored(name) : this.#startedWith(name).length === 0,
+    );
+
+    await Promise.all(unneeded.map((secret) => files.remove(secret)));
+    return dead.every(({ revision }) => files.get(revision) === undefined);
+  }
+}

@@ -1,0 +1,59 @@
+// Connects the replica of the cluster's secrets, and the recovery of what has missed one, to the node's host.
+
+import type { Log } from "../../os/log.ts";
+import { realTimers } from "../../os/timers.ts";
+import type { NodeConfig } from "../config/config.ts";
+import type { KnownSecrets } from "../diagnostics/known-secrets.ts";
+import type { NodeHost } from "../node-host.ts";
+import { SecretFiles } from "./files.ts";
+import { type RecoveryDeps, SecretRecovery } from "./recovery.ts";
+import { type ReplicaDeps, SecretReplica } from "./replica.ts";
+
+/** Each value is redacted from then on. */
+export async function loadSecretFiles(config: NodeConfig, log: Log, known: KnownSecrets): Promise<SecretFiles> {
+  const files = new SecretFiles({
+    stateDirectory: config.stateDirectory,
+    warn: (text) => log.write("warn", text, { code: "secret-file" }),
+    onValue: (value) => known.addStored(value),
+  });
+  await files.load();
+  return files;
+}
+
+export interface SecretServiceDeps
+  extends Pick<RecoveryDeps, "self" | "machine">,
+    Pick<ReplicaDeps, "files" | "plugins"> {
+  readonly host: NodeHost;
+}
+
+export interface SecretService {
+  readonly replica: SecretReplica;
+  close(): Promise<void>;
+}
+
+/** Call before the host starts. */
+export function startSecretService(deps: SecretServiceDeps): SecretService {
+  const recovery = new SecretRecovery({ ...deps, timers: realTimers, has: (name) => replica.has(name) });
+  const replica: SecretReplica = new SecretReplica({
+    ...deps,
+    timers: realTimers,
+    onMiss: (name, owner) => recovery.missed(name, owner),
+    onArrival: () => recovery.changed(),
+  });
+
+  const changed = (): void => {
+    replica.changed();
+    recovery.changed();
+  };
+  const stopListening = deps.host.events.listen({ event: () => undefined, changed });
+
+  return {
+    replica,
+    close() {
+      stopListening();
+      recovery.close();
+      replica.close();
+      return deps.files.flush();
+    },
+  };
+}

@@ -1,0 +1,28 @@
+// Schemas of the cluster's secrets, as nodes exchange and store them.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { MAX_SECRET_BYTES, REVISION_PATTERN, SECRET_NAME_PATTERN } from "../../model/records/cluster-secrets.ts";
+import { versionSchema } from "./kernel.ts";
+import type { Immutable } from "./type-equality.ts";
+
+/** Bounds one response to about a megabyte. */
+export const SECRETS_PER_RESPONSE = 16;
+
+export const secretNameSchema = Type.String({ pattern: SECRET_NAME_PATTERN });
+export const revisionSchema = Type.String({ pattern: REVISION_PATTERN });
+/** A variable of the environment ends at a zero byte. */
+export const secretValueSchema = Type.String({ minLength: 1, maxLength: MAX_SECRET_BYTES, pattern: "^[^\\u0000]*$" });
+
+/** One value of a secret. It never changes. */
+export const secretSchema = Type.Object(
+  {
+    name: secretNameSchema,
+    revision: revisionSchema,
+    /** Only the change that directly follows this version of the configuration can make it the current revision. */
+    base: versionSchema,
+    value: secretValueSchema,
+  },
+  { additionalProperties: false },
+);
+export type Secret = Immutable<Static<typeof secretSchema>>;
