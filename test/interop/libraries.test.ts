@@ -69,11 +69,13 @@ async function redis(t: TestContext, directory: string): Promise<Service> {
 async function mariadb(t: TestContext, directory: string): Promise<Service> {
   const { cert } = selfSigned(directory, "server");
   const [socket, setup] = [join(directory, "socket"), join(directory, "setup.sql")];
-  writeFileSync(
-    setup,
-    `CREATE DATABASE lab; CREATE TABLE lab.switch AS SELECT false AS is_on;
-    CREATE USER agent@'127.0.0.1' IDENTIFIED BY 'secret' REQUIRE SSL; GRANT ALL ON lab.* TO agent@'127.0.0.1';`,
-  );
+  const statements = [
+    "CREATE DATABASE lab",
+    "CREATE TABLE lab.switch AS SELECT false AS is_on",
+    "CREATE USER agent@'127.0.0.1' IDENTIFIED BY 'secret' REQUIRE SSL",
+    "GRANT ALL ON lab.* TO agent@'127.0.0.1'",
+  ];
+  writeFileSync(setup, `${statements.join(";\n")};\n`);
   const common = ["--no-defaults", `--datadir=${directory}/data`, "--user=root", "--innodb-log-file-size=4M"];
   run("mariadb-install-db", ...common, "--skip-test-db");
   const tls = [`--ssl-cert=${directory}/server.crt`, `--ssl-key=${directory}/server.key`];
