@@ -33,6 +33,8 @@ export interface RunOptions extends ProgramOptions {
   readonly input?: string;
   /** Resolves for any exit code. By default a non-zero code rejects with an AgentError that quotes stderr. */
   readonly allowFailure?: boolean;
+  /** Terminates the command after this time, and rejects with the system code `ETIMEDOUT`, also with `allowFailure`. Default: the call's deadline. */
+  readonly timeoutMs?: number;
 }
 
 /**

@@ -64,6 +64,12 @@ export function isAgentError(error: unknown): error is AgentError {
   );
 }
 
+/** The error of `ctx.run` after its `timeoutMs`, on a node and in the conformance kit. */
+export function commandTimeout(program: string, timeoutMs: number): AgentError {
+  const seconds = Math.round(timeoutMs / 100) / 10;
+  return new AgentError("generic", `${program} did not finish within ${seconds} s.`, { systemCode: "ETIMEDOUT" });
+}
+
 /** The remedy for each error code of the plugin loader. It ends the error message. */
 export const PLUGIN_ERRORS = {
   "plugin-not-found":

@@ -82,9 +82,10 @@ export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
-export { checkAll, checkDaemon, checkFile } from "./preflight.ts";
+export { checkAll, checkDaemon, checkFile, requireReady } from "./preflight.ts";
 export type { NotReady, PreflightCause, PreflightResult } from "./preflight-result.ts";
 export { LIMIT_NAMES, type ProcessLimits } from "./process-limits.ts";
+export { quotedOutput } from "./quoted-output.ts";
 export {
   type AgentTimeouts,
   type AnyResourceAgentSpec,

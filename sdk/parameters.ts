@@ -33,10 +33,17 @@ export const MAXIMUM_DURATION_MS = 2_147_483_647;
 
 /**
  * A space-separated list, such as arguments or NAME=value pairs. Quotes ('...' or "...") keep spaces, and a backslash escapes the next character. No shell
- * is involved: `$x`, `*` and `;` are literal.
+ * is involved: `$x`, `*` and `;` are literal. `each`: a pattern that every word must match, and its title for the error message.
  */
-export function Words(description: string, options: { readonly default?: string[]; readonly maxItems?: number } = {}) {
-  return Type.Array(Type.String(), {
+export function Words(
+  description: string,
+  options: {
+    readonly default?: string[];
+    readonly maxItems?: number;
+    readonly each?: { readonly pattern: string; readonly title: string };
+  } = {},
+) {
+  return Type.Array(Type.String(options.each), {
     description,
     systole: "words" satisfies ParameterReading,
     maxItems: options.maxItems ?? 1_000,

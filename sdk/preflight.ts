@@ -1,6 +1,7 @@
 // The checks that the `preflight` of most agents needs.
 
 import type { Daemon, DaemonOptions } from "./context.ts";
+import { AgentError } from "./errors.ts";
 import type { FileReader } from "./files.ts";
 import type { PreflightResult } from "./preflight-result.ts";
 
@@ -26,4 +27,10 @@ export async function checkDaemon(
 /** For `preflight`: whether a file or directory exists. Needs `permissions.read` for it, or for a file below it. */
 export async function checkFile({ fs }: { readonly fs: FileReader }, path: string): Promise<PreflightResult> {
   return (await fs.stat(path)) === undefined ? { notReady: `${path} does not exist.`, cause: "file", path } : "ready";
+}
+
+/** For `start`, which can so share a check with `preflight`: throws an AgentError if the result is not ready. An unknown result passes. */
+export function requireReady(result: PreflightResult): void {
+  if (result === "ready" || "unknown" in result) return;
+  throw new AgentError(result.cause === "file" ? "not-installed" : "generic", result.notReady);
 }

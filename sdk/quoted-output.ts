@@ -9,7 +9,7 @@ export function withoutColours(text: string): string {
   return text.replace(/\u001b\[[0-9;]{0,32}m/g, "");
 }
 
-/** A clause that continues a sentence with the end of `output`, on one line. Empty if there is no output. */
+/** A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty if there is no output. */
 export function quotedOutput(output: string): string {
   const line = withoutColours(output)
     .replace(/[\s\p{Cc}]+/gu, " ")

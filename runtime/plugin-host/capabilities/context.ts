@@ -2,6 +2,7 @@
 // through sandbox/host-calls.ts, and transports get it directly.
 
 import { setTimeout as wait } from "node:timers/promises";
+import { commandTimeout } from "../../../sdk/errors.ts";
 import { daemonRequests, httpRequests } from "../../../sdk/grants/requests.ts";
 import type {
   Attributes,
@@ -21,6 +22,7 @@ import type {
   Udp,
 } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
+import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
@@ -162,8 +164,18 @@ function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
     await checkProgramOptions(parts, options);
-    const context = { signal: lifetime.signal, childEnvironment, forResource };
-    return await limits.during("run", () => runCommand(program, args, options, context));
+
+    const { timeoutMs } = options;
+    const run = (signal: AbortSignal) =>
+      limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment, forResource }));
+    if (timeoutMs === undefined) return await run(lifetime.signal);
+
+    const runInTime = (signal: AbortSignal) =>
+      run(signal).catch((error: unknown) => {
+        lifetime.throwIfOver();
+        throw signal.aborted ? commandTimeout(program, timeoutMs) : error;
+      });
+    return await withDeadline(timeoutMs, runInTime, lifetime.signal);
   };
 }
 

@@ -63,7 +63,14 @@ const identity = Form({ pid: Integer(), startTicks: Integer(), bootId: Text() },
 const identities = List(identity, { maxItems: 65_536 });
 
 const runOptions = Form(
-  { env, input: Optional(Text()), directory: Optional(Text()), allowFailure: Optional(Flag()), user: Optional(Text()) },
+  {
+    env,
+    input: Optional(Text()),
+    directory: Optional(Text()),
+    allowFailure: Optional(Flag()),
+    user: Optional(Text()),
+    timeoutMs: Optional(Type.Number()),
+  },
   strict,
 );
 const limit = Union([Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }), Type.Literal("unlimited")]);

@@ -2,7 +2,7 @@
 // `http.request` like `fetch`.
 
 import type { FetchResult, RunResult } from "../../context.ts";
-import { AgentError } from "../../errors.ts";
+import { AgentError, commandTimeout } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
 import { argvOf, type CapabilityCall, channelOf, hasReplyCode, optionOf, type Reply } from "./capability-call.ts";
 
@@ -141,8 +141,20 @@ async function slowCommand(exchange: Exchange): Promise<Reply | undefined> {
   return timeoutMs < delayMs ? TIMED_OUT : undefined;
 }
 
+/** Rejects as a node does if the command takes longer than its option `timeoutMs`. */
+async function enforceTimeout(exchange: Exchange): Promise<void> {
+  const { call, tampering, wait } = exchange;
+  const timeoutMs = optionOf(call, "timeoutMs");
+  const durationMs = tampering === "hang" ? commandTimeoutMs(call) : (delayOf(exchange) ?? 0);
+  if (typeof timeoutMs !== "number" || durationMs <= timeoutMs) return;
+
+  await wait(timeoutMs);
+  throw commandTimeout(String(call.args[0]), timeoutMs);
+}
+
 async function run(exchange: Exchange): Promise<RunResult> {
   const [program, args = [], options] = exchange.call.args;
+  await enforceTimeout(exchange);
   let reply =
     exchange.tampering === "hang"
       ? await hungCommand(exchange)

@@ -74,3 +74,17 @@ test("a program whose output is not read gets backpressure", async () => {
   assert.equal((await flood.wait()).signal, "SIGTERM");
   lifetime.end(new Error("over"));
 });
+
+test("a command ends at its own timeout, and the call goes on", async () => {
+  const lifetime = new Lifetime();
+  const { run } = open({ run: ["sleep"] }, lifetime);
+  assert.ok(run);
+
+  await assert.rejects(run("sleep", ["1000"], { timeoutMs: 20, allowFailure: true }), { systemCode: "ETIMEDOUT" });
+  assert.equal((await run("sleep", ["0"], { timeoutMs: 600_000 })).code, 0);
+
+  const reason = new Error("The node stops.");
+  const running = run("sleep", ["1000"], { timeoutMs: 600_000 });
+  lifetime.end(reason);
+  await assert.rejects(running, reason);
+});

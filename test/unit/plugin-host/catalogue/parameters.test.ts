@@ -154,3 +154,10 @@ test("the description of a schema", () => {
 test("secrets are redacted wherever they occur", () => {
   assert.equal(redact("login hush failed: hush", ["hush"]), "login ****** failed: ******");
 });
+
+test("a pattern for words applies to each of them, and the error has its title", () => {
+  const pairs = Type.Object({ pairs: Words("Pairs", { each: { pattern: "^\\w+=", title: "NAME=value" } }) });
+  assert.deepEqual(readParameters(pairs, { pairs: "a=1 'b=2 3'" }, "web").values, { pairs: ["a=1", "b=2 3"] });
+  assert.throws(() => readParameters(pairs, { pairs: "a=1 b" }, "web"), /each NAME=value/);
+  assert.throws(() => readParameters(pairs, { pairs: "a='1" }, "web"), /quote/);
+});
