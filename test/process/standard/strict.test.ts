@@ -1,7 +1,9 @@
 // What `strict` changes, and what a plugin gets on a node of the release before.
 
 import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { join } from "node:path";
 import { test } from "node:test";
 import { listen, sandboxed, scratchDirectory } from "./sandboxed.ts";
 
@@ -85,4 +87,15 @@ test("on an older node, what it lacks counts as unsupported", async () => {
     strict: ["unimplemented", "unimplemented", "unimplemented", "unimplemented", "ok"],
     earlier: ["ok", "ok", "127.0.0.1", "unimplemented", "ok"],
   });
+});
+
+test("every template of a plugin is strict", () => {
+  const templates = join(import.meta.dirname, "../../../templates");
+  const plugins = readdirSync(templates, { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".ts") && !file.startsWith("cluster"))
+    .map((file) => ({ file, text: readFileSync(join(templates, file), "utf8") }))
+    .filter(({ text }) => text.includes("export default define"));
+
+  assert.ok(plugins.length > 0);
+  for (const { file, text } of plugins) assert.match(text, /^ {2}strict: true,$/m, file);
 });
