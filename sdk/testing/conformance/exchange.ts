@@ -5,6 +5,7 @@ import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError, commandTimeout } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
 import { argvOf, type CapabilityCall, channelOf, hasReplyCode, optionOf, type Reply } from "./capability-call.ts";
+import { Transcript } from "./transcript.ts";
 
 /** A fault in a reply. */
 export type Tampering =
@@ -176,16 +177,16 @@ interface Completion {
   readonly signal?: string | undefined;
 }
 
-async function completionOf(real: Subprocess): Promise<Completion> {
+async function completionOf(exchange: Exchange, real: Subprocess, transcript: Transcript): Promise<Completion> {
+  const view = (bytes: Uint8Array): Uint8Array => bytesOf(deliver(exchange, { code: 0, text: decode(bytes) }), bytes);
   const [stdout, stderr, { code, signal }] = await Promise.all([
-    readAll(real.stdout),
+    transcript.follow(real, view),
     readAll(real.stderr),
     real.wait(),
   ]);
   return { reply: { code, text: decode(stdout), stderr: decode(stderr) }, stdout, signal };
 }
 
-/** A scripted program produces all its output at once, so buffering loses nothing. */
 async function spawn(exchange: Exchange): Promise<Subprocess> {
   const { call, tampering } = exchange;
   const reply = substitute(exchange);
@@ -195,12 +196,13 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
   const killed = new Promise<Completion>((resolve) => {
     kill = (signal) => resolve({ reply: { code: -1, text: "" }, signal });
   });
+  const transcript = new Transcript();
   const complete = async (): Promise<Completion> => {
     if (delayOf(exchange) !== undefined) {
       const early = await Promise.race([killed, slowCommand(exchange).then((late) => late && { reply: late })]);
       if (early !== undefined) return early;
     }
-    if (real !== undefined) return await completionOf(real);
+    if (real !== undefined) return await completionOf(exchange, real, transcript);
     if (reply !== undefined) return { reply };
     return await Promise.race([killed, hungCommand(exchange).then((timedOut) => ({ reply: timedOut }))]);
   };
@@ -209,7 +211,13 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
     completion ??= complete().then((end) => ({ ...end, reply: deliver(exchange, end.reply) }));
     return completion;
   };
-  const stdout = readerOf(() => completed().then((end) => bytesOf(end.reply, end.stdout ?? new Uint8Array())));
+  const stdout: ByteReader = {
+    read() {
+      const next = transcript.read();
+      const finished = completed().then((end) => transcript.finish(bytesOf(end.reply, end.stdout ?? new Uint8Array())));
+      return Promise.race([next, finished.then(() => next)]);
+    },
+  };
   return {
     pid: real?.pid ?? 0,
     stdin: {

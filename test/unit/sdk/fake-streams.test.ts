@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ByteReader } from "../../../sdk/mod.ts";
-import { createFakeWorld } from "../../../sdk/testing/mod.ts";
+import { createFakeWorld, type ScriptedOutput } from "../../../sdk/testing/mod.ts";
 
 const bytes = (written: string): Uint8Array => new TextEncoder().encode(written);
 
@@ -83,4 +83,18 @@ test("scripted servers, and the plugin's own listener", async () => {
   assert.equal(await text(await listener.accept()), "hello");
   await listener.close();
   await assert.rejects(tcp.connect(peer), { systemCode: "ECONNREFUSED" });
+});
+
+test("an interactive program answers each input, and exits by itself or at the end of its input", async () => {
+  const onInput = (line: string): ScriptedOutput => (line === "quit" ? { code: 3 } : { stdout: `${line}?`, onInput });
+  const { spawn } = createFakeWorld({ commands: { talk: () => ({ stdout: ">", onInput }) } }).context({});
+
+  for (const code of [3, 0]) {
+    const { stdin, stdout, wait } = await spawn("talk");
+    assert.deepEqual(await stdout.read(), bytes(">"));
+    await stdin.write(bytes("a"));
+    assert.deepEqual(await stdout.read(), bytes("a?"));
+    await (code === 0 ? stdin.end() : stdin.write(bytes("quit")));
+    assert.deepEqual([await text(stdout), await wait()], ["", { code }]);
+  }
 });
