@@ -12,40 +12,28 @@ import { sharedPath } from "../lab/requires.ts";
 export const LAB = sharedPath("../shared/lab/");
 export const ADDRESS = "127.0.0.1";
 
-/** One simulator, and one node that uses it. */
-export class FenceHarness {
-  readonly folder = mkdtempSync(join(tmpdir(), "systole-fence-"));
-  readonly #simulator: string;
-  readonly #host = createPluginHost({
-    nodeName: "n1",
-    stateDirectory: join(this.folder, "state"),
-    plugins: [],
-    pluginsBase: this.folder,
-    childEnvironment: {},
-    sandbox: { requireSandbox: true },
-    fenceFolders: ["/usr/sbin"],
-    version: "0.1.0",
-    log: () => undefined,
-    onEvent: () => undefined,
-    onAttribute: () => undefined,
-  });
+/** The plugin host of one node. */
+export class DeviceHost {
+  readonly folder: string;
+  readonly #host: ReturnType<typeof createPluginHost>;
   #calls = 0;
 
-  constructor(simulator: "bmc-sim" | "pdu-sim" | "redfish-sim") {
-    this.#simulator = join(LAB, simulator);
-  }
-
-  /** Runs a simulator command and returns its output. */
-  device(command: string, ...args: readonly string[]): string {
-    const env = { ...process.env, LAB_DIR: this.folder };
-    const { status, stdout, stderr } = spawnSync(this.#simulator, [command, ...args], { encoding: "utf8", env });
-    assert.equal(status, 0, `${command} ${args.join(" ")}: ${stderr}`);
-    return stdout.trim();
-  }
-
-  /** The PEM certificate of a Redfish BMC. */
-  certificate(): string {
-    return readFileSync(join(this.folder, "redfish", "rf1", "cert.pem"), "utf8");
+  /** `plugins`: files besides the bundled ones. */
+  constructor(folder: string, plugins: readonly string[] = []) {
+    this.folder = folder;
+    this.#host = createPluginHost({
+      nodeName: "n1",
+      stateDirectory: join(folder, "state"),
+      plugins,
+      pluginsBase: folder,
+      childEnvironment: {},
+      sandbox: { requireSandbox: true },
+      fenceFolders: ["/usr/sbin"],
+      version: "0.1.0",
+      log: () => undefined,
+      onEvent: () => undefined,
+      onAttribute: () => undefined,
+    });
   }
 
   async call(
@@ -63,6 +51,33 @@ export class FenceHarness {
 
   async close(): Promise<void> {
     await this.#host.close({ stopDaemons: true });
+  }
+}
+
+/** One simulator, and one node that uses it. */
+export class FenceHarness extends DeviceHost {
+  readonly #simulator: string;
+
+  constructor(simulator: "bmc-sim" | "pdu-sim" | "redfish-sim") {
+    super(mkdtempSync(join(tmpdir(), "systole-fence-")));
+    this.#simulator = join(LAB, simulator);
+  }
+
+  /** Runs a simulator command and returns its output. */
+  device(command: string, ...args: readonly string[]): string {
+    const env = { ...process.env, LAB_DIR: this.folder };
+    const { status, stdout, stderr } = spawnSync(this.#simulator, [command, ...args], { encoding: "utf8", env });
+    assert.equal(status, 0, `${command} ${args.join(" ")}: ${stderr}`);
+    return stdout.trim();
+  }
+
+  /** The PEM certificate of a Redfish BMC. */
+  certificate(): string {
+    return readFileSync(join(this.folder, "redfish", "rf1", "cert.pem"), "utf8");
+  }
+
+  override async close(): Promise<void> {
+    await super.close();
     this.device("stop");
     rmSync(this.folder, { recursive: true, force: true });
   }
