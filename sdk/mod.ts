@@ -1,6 +1,6 @@
 // The plugin SDK: `import { defineResourceAgent, Type } from "systole/sdk"`.
 
-export type { Static } from "typebox";
+export type { Static, TSchema } from "typebox";
 export {
   type Alert,
   type AlertFacts,

@@ -1,6 +1,4 @@
-// Every plugin of the release through its kit: alerts/syslog.ts, alerts/webhook.ts, arbiters/http-register.ts, agents/dummy.ts, agents/filesystem/mod.ts, agents/haproxy.ts, agents/http-check.ts, agents/ip-address/mod.ts, agents/nginx.ts,
-// agents/ping.ts, agents/postgresql.ts, agents/process.ts, agents/redis.ts, agents/stateful.ts, agents/systemd-unit.ts,
-// comms/corosync/mod.ts, comms/heartbeat/mod.ts, comms/udp.ts, fence/dummy.ts, fence/http.ts, fence/ipmi/mod.ts, fence/libvirt.ts, fence/pdu/mod.ts, fence/process-power.ts, fence/redfish.ts. A plugin that is missing here fails the last test.
+// Runs the plugins of the release through their kits. A plugin that has no such run in this directory fails the last test.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
@@ -12,6 +10,7 @@ import {
   createFakeWorld,
   exampleAlerts,
   type FakeProcess,
+  type ScriptedOrigin,
   testAlertSink,
   testArbiter,
   testFenceDevice,
@@ -42,10 +41,19 @@ import ipmi from "../../plugins/fence/ipmi/mod.ts";
 import libvirt from "../../plugins/fence/libvirt.ts";
 import pdu from "../../plugins/fence/pdu/mod.ts";
 import processPower from "../../plugins/fence/process-power.ts";
+import proxmox from "../../plugins/fence/proxmox.ts";
 import redfish from "../../plugins/fence/redfish.ts";
+import shelly from "../../plugins/fence/shelly.ts";
+import tasmota from "../../plugins/fence/tasmota.ts";
+import vcenter from "../../plugins/fence/vcenter.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
+import type { Outlets } from "../../runtime/testing/devices/outlets.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
+import { FakeProxmox, PROXMOX_USER } from "../devices/proxmox.ts";
+import { FakeShelly } from "../devices/shelly.ts";
+import { FakeTasmota } from "../devices/tasmota.ts";
+import { FakeVcenter, VCENTER_USER } from "../devices/vcenter.ts";
 import { fakeSystemctl, httpService, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
@@ -166,6 +174,35 @@ testFenceDevice(redfish, {
         ...new FakeRedfish().urls(`https://[${BMCS[1]}]:443`),
       },
     }),
+});
+
+/** A world with one mock. A target is the name of an outlet, or ends with it after a slash. */
+function worldOf(origin: string, { outlets, respond }: { outlets: Outlets; respond: ScriptedOrigin }) {
+  const power = (target: string) => outlets.actualPower(target.replace(/.*\//, "")) ?? "on";
+  return { world: createFakeWorld({ origins: { [origin]: respond } }), power };
+}
+
+testFenceDevice(proxmox, {
+  parameters: { addresses: ["localhost"], ...PROXMOX_USER },
+  targets: ["101", "1010"],
+  world: () => worldOf("https://localhost:8006", new FakeProxmox(["1010", "101"])),
+});
+
+testFenceDevice(vcenter, {
+  parameters: { address: "localhost", ...VCENTER_USER },
+  world: () => worldOf("https://localhost", new FakeVcenter(["bystander", "victim"])),
+});
+
+testFenceDevice(shelly, {
+  parameters: { addresses: ["localhost"], password: "secret" },
+  targets: ["localhost/1", "localhost/0"],
+  world: () => worldOf("http://localhost", new FakeShelly({ channels: 2, password: "secret" })),
+});
+
+testFenceDevice(tasmota, {
+  parameters: { addresses: ["localhost"], password: "secret" },
+  targets: ["localhost/2", "localhost/1"],
+  world: () => worldOf("http://localhost", new FakeTasmota({ relays: 2, password: "secret" })),
 });
 
 const PLUGS = "http://192.0.2.30";
@@ -433,12 +470,14 @@ test("process-power reports no power state for the nodes of another machine", as
   );
 });
 
-test("every plugin of the release is run through its kit above", () => {
-  const own = readFileSync(fileURLToPath(import.meta.url), "utf8");
+test("every plugin of the release is run through its kit", () => {
+  const tests = readdirSync(import.meta.dirname).filter((file) => file.endsWith(".test.ts"));
+  const texts = tests.map((file) => readFileSync(new URL(file, import.meta.url), "utf8"));
+  const kitRun = (path: string) => new RegExp(`import (\\w+) from "../../plugins/${path}";[\\s\\S]*test\\w+\\(\\1\\b`);
   const folder = fileURLToPath(new URL("../../plugins", import.meta.url));
   const missing = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((path) => /^\w+\/([\w-]+\.ts|[\w-]+\/mod\.ts)$/.test(path))
-    .filter((path) => !new RegExp(`import (\\w+) from "../../plugins/${path}";[\\s\\S]*test\\w+\\(\\1\\b`).test(own));
+    .filter((path) => !texts.some((text) => kitRun(path).test(text)));
   assert.deepEqual(
     missing,
     [],

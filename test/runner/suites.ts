@@ -16,6 +16,7 @@ const SLOW = [
   ...SYSTEM,
   ...REAL_TIME,
   "conformance/templates.test.ts",
+  "conformance/ec2.test.ts",
   "conformance/from-ocf.test.ts",
   "conformance/planted.test.ts",
   "conformance/rules/",

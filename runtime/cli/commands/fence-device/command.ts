@@ -22,7 +22,10 @@ export function deviceCommand(io: CliIo): Command {
     'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
   ])
     .argument("<device>", "its id, a name of your choice")
-    .argument("<type>", "what it is: redfish, ipmi, pdu, http, libvirt, watchdog, fence_NAME")
+    .argument(
+      "<type>",
+      "what it is: redfish, ipmi, pdu, shelly, tasmota, http, libvirt, proxmox, vcenter, ec2, watchdog, fence_NAME",
+    )
     .option("--param <name=value>", PARAM, collect)
     .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
     .option("--monitor <interval>", "monitor interval; default 5min")

@@ -1,0 +1,88 @@
+// The common part of smart plugs. One device serves several plugs. A target is ADDRESS, ADDRESS/CHANNEL, or several of these with commas, for a machine with
+// several power supplies.
+
+import { AgentError, Duration, type Power, powerOfAll, Secret, type Static, Type, Words } from "systole/sdk";
+
+export const plugParameters = Type.Object({
+  addresses: Words("IP addresses or host names of the plugs; pcmk_host_map says which node has which"),
+  port: Type.Integer({ description: "HTTP port of the plugs", default: 80, minimum: 1, maximum: 65_535 }),
+  username: Type.String({ description: "User of the plugs", default: "admin" }),
+  password: Type.Optional(Secret("Password of that user")),
+  answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
+});
+
+export interface PlugContext {
+  readonly params: Static<typeof plugParameters>;
+  readonly signal: AbortSignal;
+}
+
+/** The relay of a plug that feeds a node. */
+export interface Relay {
+  /** Rejects if a setting would undo a switch, so that the regular readings reveal it before a node must be fenced. */
+  read(): Promise<Power>;
+  set(want: "on" | "off"): Promise<void>;
+}
+
+/** A connection to one plug. */
+export interface Plug {
+  /** The numbers of its relays. Rejects unless the plug responds and accepts the password. */
+  channels(): Promise<readonly number[]>;
+  relay(channel: number): Relay;
+}
+
+async function relayOf(plug: Plug, address: string, written: string | undefined): Promise<Relay> {
+  const channels = await plug.channels();
+  // With several relays, no default is safe: it could be another node's.
+  const [channel, ...others] = channels.filter((one) => written === undefined || written === `${one}`);
+  if (channel !== undefined && others.length === 0) return plug.relay(channel);
+  throw new AgentError(
+    "not-configured",
+    `The plug at ${address} has the channels ${channels.join(", ") || "none"}. Write ${address}/CHANNEL in pcmk_host_map, with one of them.`,
+  );
+}
+
+async function relaysOf(target: string, { params }: PlugContext, connect: (address: string) => Plug) {
+  const relays: Relay[] = [];
+  for (const part of target.split(",")) {
+    const [, address = "", channel] = /^([^/]*)(?:\/(.*))?$/s.exec(part) ?? [];
+    if (!params.addresses.includes(address))
+      throw new AgentError(
+        "not-configured",
+        `"${address}" is not one of the addresses (${params.addresses.join(", ")}). Write into pcmk_host_map which node has which plug, as NODE:ADDRESS.`,
+      );
+    relays.push(await relayOf(connect(address), address, channel));
+  }
+  return relays;
+}
+
+/** Waits for all, and rejects with the messages of all that have failed. */
+async function awaitAll({ signal }: PlugContext, work: readonly Promise<unknown>[]): Promise<void> {
+  const failures = (await Promise.allSettled(work)).filter((result) => result.status === "rejected");
+  signal.throwIfAborted();
+  const messages = failures.map(({ reason }) => (reason instanceof Error ? reason.message : String(reason)));
+  if (messages.length > 0) throw new AgentError("generic", messages.join(" "));
+}
+
+/** The functions of a fence device for plugs. */
+export function plugFunctions<Context extends PlugContext>(connect: (address: string, ctx: Context) => Plug) {
+  return {
+    async power(target: string, ctx: Context): Promise<Power> {
+      const powers: Power[] = [];
+      for (const relay of await relaysOf(target, ctx, (address) => connect(address, ctx)))
+        powers.push(await relay.read());
+      return powerOfAll(powers);
+    },
+
+    async setPower(target: string, want: "on" | "off", ctx: Context): Promise<void> {
+      const relays = await relaysOf(target, ctx, (address) => connect(address, ctx));
+      // A relay that cannot confirm "off" is left alone: each retry of the fence would cycle the machine's power.
+      if (want === "off") for (const relay of relays) await relay.read();
+      for (const relay of relays) await relay.set(want);
+    },
+
+    async check(ctx: Context): Promise<void> {
+      const readings = ctx.params.addresses.map((address) => connect(address, ctx).channels());
+      await awaitAll(ctx, readings);
+    },
+  };
+}
