@@ -161,6 +161,7 @@ else {
     "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
     "demo-relay": join(ROOT, "runtime/cli/demo/relay-worker.ts"),
+    "dev-cluster": join(ROOT, "runtime/cli/commands/dev/throwaway-main.ts"),
     "web-query": join(ROOT, "runtime/web/query-threads/worker.ts"),
     "closed-check": join(ROOT, "runtime/plugin-host/package/closed-worker.ts"),
   };

@@ -1,4 +1,4 @@
-// Launches the three demo nodes as local processes in one temporary directory. The launcher only starts and signals them, so they detect every fault
+// Launches the nodes of the demo and of `systole dev` as local processes in one temporary directory. The launcher only starts and signals them, so they detect every fault
 // themselves.
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -59,6 +59,10 @@ export interface DemoNode {
 export interface DemoOptions {
   /** The built program, dist/systole.mjs; by default the running one. */
   readonly program?: string;
+  /** The name of the cluster. Default: `demo`. */
+  readonly name?: string;
+  /** At most three, which is the default. */
+  readonly nodeCount?: number;
   readonly detectionTimeoutMs?: number;
   /** The nodes reach each other only through a `Relay` on `port`, which the caller starts. */
   readonly relayed?: boolean;
@@ -84,7 +88,7 @@ export class DemoCluster {
     this.webPort = webPort;
     this.#program = program;
     this.webProgram = join(dirname(program), "demo-web.mjs");
-    this.nodes = Array.from({ length: NODE_COUNT }, (_, index) => this.#describeNode(index + 1));
+    this.nodes = Array.from({ length: options.nodeCount ?? NODE_COUNT }, (_, index) => this.#describeNode(index + 1));
     createKeyFile(join(directory, "cluster.key"));
     for (const node of this.nodes) this.#writeConfig(node, options);
   }
@@ -93,7 +97,7 @@ export class DemoCluster {
   static async create(options: DemoOptions = {}): Promise<DemoCluster> {
     const port = await freeUdpPort();
     const webPort = await freeTcpPort(WEB_ADDRESS);
-    return new DemoCluster(mkdtempSync(join(tmpdir(), "systole-demo-")), port, webPort, options);
+    return new DemoCluster(mkdtempSync(join(tmpdir(), `systole-${options.name ?? "demo"}-`)), port, webPort, options);
   }
 
   start(node: DemoNode, onExit = (): void => {}): void {
@@ -193,7 +197,7 @@ export class DemoCluster {
 
   #writeConfig(node: DemoNode, options: DemoOptions): void {
     const config = {
-      cluster: "demo",
+      cluster: options.name ?? "demo",
       node: node.name,
       nodes: this.nodes.map(({ id, name }, index) => ({
         id,
