@@ -105,6 +105,7 @@ function powerIn(output: string, outlet: string): Power {
 export default defineFenceDevice({
   name: "example-pdu",
   summary: "Switches outlets of a PDU over SSH",
+  strict: true,
   parameters,
   // Exactly this command line, and no other program.
   permissions: { run: [`sshpass ${sshArguments("{address}", "{port}", "{username}", "{knownHosts}").join(" ")}`] },
