@@ -29,7 +29,8 @@ export interface Permissions {
   readonly limits?: readonly string[];
   /**
    * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL, which grants its origin
-   * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP requests only, no socket.
+   * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP requests only, no socket. Each host may be queried
+   * with `node:dns`, and a name alone allows only that: `"_ldap._tcp.{domain}"`.
    */
   readonly net?: readonly string[];
   /** Local endpoints for `ctx.tcp.listen`: `"{address}:{port}/tcp"`. Port `0` is a free port that the system picks. */
@@ -49,6 +50,8 @@ export interface Permissions {
   readonly processes?: readonly string[];
   /** Scripts for `ctx.shell`, and any command. A plugin with this permission can run anything, as the node's user. */
   readonly shell?: true;
+  /** Allows TLS options that are unsafe today, for old devices: TLS 1.0 and 1.1, weak ciphers, small keys and unsafe renegotiation. */
+  readonly legacyTls?: true;
   /** Enables `ctx.promotionScore`, which sets this node's promotion score. */
   readonly promotionScore?: true;
   /** Enables `ctx.cluster`, which lists the nodes and the instances of the clone. */
@@ -79,7 +82,15 @@ export const PERMISSION_KINDS = [
 ] as const;
 
 /** Boolean permissions, displayed after the others. */
-export const PERMISSION_FLAGS = ["shell", "promotionScore", "cluster", "record", "schedule", "corosync"] as const;
+export const PERMISSION_FLAGS = [
+  "shell",
+  "legacyTls",
+  "promotionScore",
+  "cluster",
+  "record",
+  "schedule",
+  "corosync",
+] as const;
 
 /** The name of a permission with patterns. */
 export type PermissionKind = (typeof PERMISSION_KINDS)[number];

@@ -65,6 +65,9 @@ export type Spawn = (program: string, args?: readonly string[], options?: SpawnO
 /** Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything. */
 export type Shell = (script: string, options?: ShellOptions) => Promise<Subprocess>;
 
+/** A version of TLS. Those before 1.2 need `permissions.legacyTls`. */
+export type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
+
 /** TLS options. By default the server needs a certificate that this machine trusts. */
 export interface TlsOptions {
   /** CA certificates in PEM that replace the system's. */
@@ -82,6 +85,21 @@ export interface TlsOptions {
   readonly passphrase?: string;
   /** Protocols to offer by ALPN, on a TCP connection. */
   readonly alpn?: readonly string[];
+  /** False accepts a trusted certificate for any name. */
+  readonly verifyName?: boolean;
+  /** Default TLSv1.2. */
+  readonly minVersion?: TlsVersion;
+  readonly maxVersion?: TlsVersion;
+  /** Lists in OpenSSL's syntax, as for `node:tls`. A weak cipher or a lower `@SECLEVEL` needs `permissions.legacyTls`. */
+  readonly ciphers?: string;
+  readonly ecdhCurve?: string;
+  readonly sigalgs?: string;
+  /** In bits. Less than the default of 1,024 needs `permissions.legacyTls`. */
+  readonly minDHSize?: number;
+  /** Accepts a server without secure renegotiation (RFC 5746). Needs `permissions.legacyTls`. */
+  readonly unsafeRenegotiation?: boolean;
+  /** For old devices: also accepts TLS 1.0 and 1.1, old signatures, small keys and unsafe renegotiation. Needs `permissions.legacyTls`. */
+  readonly legacy?: boolean;
 }
 
 /** How a TCP connection reaches its peer. */
@@ -135,6 +153,23 @@ export interface TlsSession {
   readonly authorized: boolean;
   /** The server's certificate in PEM. */
   readonly certificate?: string;
+  /** Absent on nodes of earlier releases. */
+  readonly handshake?: TlsHandshake;
+}
+
+/** The details of a TLS handshake, as `node:tls` reports them, with bytes in Base64. */
+export interface TlsHandshake {
+  readonly cipher: { readonly name: string; readonly standardName: string; readonly version: string };
+  /** Why no trusted CA has authenticated the server, such as `CERT_HAS_EXPIRED`. */
+  readonly authorizationError?: string;
+  /** The fields of the server's certificate, and of its issuers. */
+  readonly chain: readonly Readonly<Record<string, unknown>>[];
+  /** Whether the chain ends with a self-signed certificate. */
+  readonly isChainComplete: boolean;
+  readonly ownCertificate?: Readonly<Record<string, unknown>>;
+  readonly ephemeralKey?: object;
+  readonly finished?: string;
+  readonly peerFinished?: string;
 }
 
 /** A connection over TCP or a Unix socket. */
@@ -197,6 +232,8 @@ export interface HttpDetails {
   /** Absent on a Unix socket. */
   readonly local?: Endpoint | undefined;
   readonly remote?: Endpoint | undefined;
+  /** Present for HTTPS. */
+  readonly tls?: TlsSession | undefined;
 }
 
 /** An HTTP response whose body is still to be read. Redirects are not followed, and the body is not decompressed. */

@@ -10,6 +10,7 @@ import {
   type Static,
   Type,
 } from "systole/sdk";
+import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const TARGET = "{target}";
 const QUOTED_CHARACTERS = 200;
@@ -44,6 +45,7 @@ const parameters = Type.Object({
     Secret("Instead of a user: the value of the header Authorization, such as Bearer TOKEN"),
   ),
   fingerprint: Type.Optional(Type.String({ description: "SHA-256 fingerprint that pins the switch's certificate" })),
+  legacyTls: LegacyTls,
 });
 
 type Settings = Static<typeof parameters>;
@@ -61,10 +63,16 @@ function login({ username, password = "", authorization }: Settings): Record<str
 
 /** Returns the body of a successful response. */
 async function request({ fetch, params }: Deps, path: string, change: { method?: string; body?: string } = {}) {
-  const { server, fingerprint, contentType } = params;
+  const { server, fingerprint, legacyTls, contentType } = params;
   const headers = { ...login(params), ...(change.body === undefined ? {} : { "content-type": contentType }) };
-  const tls = fingerprint === undefined ? {} : { tls: { pinSha256: fingerprint } };
-  const { status, text } = await fetch(`${server}${path}`, { ...change, headers, ...tls });
+  const tls = {
+    ...(fingerprint === undefined ? {} : { pinSha256: fingerprint }),
+    ...(legacyTls ? { legacy: true } : {}),
+  };
+  const options = { ...change, headers, ...(Object.keys(tls).length === 0 ? {} : { tls }) };
+  const { status, text } = await fetch(`${server}${path}`, options).catch((error: unknown) => {
+    throw obsoleteTls(error, "Update the firmware of the switch") ?? error;
+  });
   if (status >= 200 && status <= 299) return text;
   const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
   const code = status === 401 || status === 403 ? "not-configured" : "generic";
@@ -104,7 +112,7 @@ export default defineFenceDevice({
   name: "http",
   summary: "Switches plugs of any HTTP power switch, as described by the parameters",
   parameters,
-  permissions: { net: ["{server}/*"] },
+  permissions: { net: ["{server}/*"], legacyTls: true },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },
   settleTime: "2s",
   minOffTime: "5s",

@@ -13,9 +13,11 @@ import {
   Secret,
   type State,
   type Static,
+  type TlsOptions,
   Type,
   Words,
 } from "systole/sdk";
+import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const ROOT = "/redfish/v1";
 const SESSIONS = `${ROOT}/SessionService/Sessions`;
@@ -49,6 +51,7 @@ const parameters = Type.Object({
   ca: Type.Optional(
     Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
   ),
+  legacyTls: LegacyTls,
   answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
 });
 
@@ -65,7 +68,7 @@ interface Deps {
 class Bmc {
   readonly address: string;
   readonly #deps: Deps;
-  readonly #tls: { readonly tls?: { readonly ca?: string; readonly pinSha256?: string } };
+  readonly #tls: { readonly tls?: TlsOptions };
   #login: Readonly<Record<string, string>>;
   #session: string | undefined;
   #begun = false;
@@ -73,13 +76,14 @@ class Bmc {
   #maySwitch = true;
 
   constructor(address: string, deps: Deps) {
-    const { addresses, username, password, fingerprints, ca } = deps.params;
+    const { addresses, username, password, fingerprints, ca, legacyTls } = deps.params;
     this.address = address;
     this.#deps = deps;
     this.#login = { authorization: basicAuthorization(username, password) };
     const pinSha256 = fingerprints?.[addresses.indexOf(address)];
     const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
-    this.#tls = Object.keys(trust).length === 0 ? {} : { tls: trust };
+    const tls = legacyTls === true ? { ...trust, legacy: true } : trust;
+    this.#tls = Object.keys(tls).length === 0 ? {} : { tls };
   }
 
   get name(): string {
@@ -189,8 +193,8 @@ class Bmc {
 
   #unreachable(error: unknown): unknown {
     const excerpt = error instanceof Error ? error.message : "";
-    if (excerpt.includes("TLS 1.2"))
-      return new AgentError("not-configured", `${excerpt} Update the firmware of the BMC, or use the device ipmi.`);
+    const obsolete = obsoleteTls(error, "Update the firmware of the BMC, use the device ipmi");
+    if (obsolete !== undefined) return obsolete;
     // Nearly every BMC has a self-signed certificate.
     const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(excerpt)?.[1];
     if (code === undefined) return error;
@@ -308,7 +312,7 @@ export default defineFenceDevice({
   name: "redfish",
   summary: "Switches servers through their BMC, by Redfish over HTTPS",
   parameters,
-  permissions: { net: ["https://{addresses}:{port}/redfish/*"] },
+  permissions: { net: ["https://{addresses}:{port}/redfish/*"], legacyTls: true },
   timeouts: { power: "30s", setPower: "30s", check: "30s" },
   bmcParameter: "addresses",
   power: (target, ctx) => withSystem(target, ctx, async (_bmc, system) => powerOf(system)),

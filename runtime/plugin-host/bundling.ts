@@ -8,6 +8,7 @@ export { PACKED_DIRECTORY, PACKED_FILES } from "./package/packed.ts";
 export { isTree, parseModule, type Tree } from "./package/parse-module.ts";
 export { releaseModule } from "./package/release-module.ts";
 export { openPackage, type PackageSource } from "./package/source.ts";
+export { systoleCodeTest } from "./package/source-map.ts";
 export { standaloneScript } from "./package/standalone.ts";
 export { INJECTED_GLOBALS, STANDARD_DIRECTORY, standardModule } from "./package/standard-modules.ts";
 export { readTar } from "./package/tarball.ts";

@@ -7,7 +7,7 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
-import type { GrantRequest, PathRequest } from "./requests.ts";
+import { type GrantRequest, needsFlag, type PathRequest } from "./requests.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
@@ -163,8 +163,16 @@ function endpointMatches(expanded: string, host: string, port: string, protocol:
   return hostMatches(normalizeHost(match[1] ?? ""), normalizeHost(host)) && globMatches(match[2] ?? "", port, "");
 }
 
+/** Matches the host of an endpoint, of a URL, or a name alone. */
+function nameMatches(expanded: string, name: string): boolean {
+  const [, host = ""] = /^(?:\w+:\/\/(?:[^/\\?#]*@)?)?([^/\\?#]*)/.exec(expanded.trim()) ?? [];
+  const bare = expanded.includes("/") ? host.replace(/:(\d+|\uE000)$/, "") : host;
+  return hostMatches(normalizeHost(bare), normalizeHost(name));
+}
+
 function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
   const expanded = expand(pattern, values, true);
+  if ("name" in request) return expanded.some((one) => nameMatches(one, request.name));
   if (!("url" in request)) {
     return expanded.some((one) => endpointMatches(one, request.address, `${request.port}`, request.protocol));
   }
@@ -215,7 +223,11 @@ function forAttributes(values: Values): Values {
   return typeof resource === "string" ? { ...values, resource: resource.replace(/:\d+$/, "") } : values;
 }
 
-function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" }>, values: Values): boolean {
+function allows(
+  pattern: string,
+  request: Exclude<GrantRequest, { kind: "shell" | "legacyTls" }>,
+  values: Values,
+): boolean {
   switch (request.kind) {
     case "run":
     case "daemon":
@@ -269,14 +281,13 @@ export function findGrant(
   request: GrantRequest,
   values: Values,
 ): { readonly kind: keyof Permissions; readonly pattern?: string } | undefined {
-  if (request.kind !== "shell") {
-    const pattern = permissions[request.kind]?.find((one) => allows(one, request, values));
-    if (pattern !== undefined) return { kind: request.kind, pattern };
-  }
+  if (needsFlag(request)) return permissions[request.kind] === true ? { kind: request.kind } : undefined;
+
+  const pattern = permissions[request.kind]?.find((one) => allows(one, request, values));
+  if (pattern !== undefined) return { kind: request.kind, pattern };
+
   // A shell can start any command anyway.
-  return permissions.shell === true && (request.kind === "shell" || request.kind === "run")
-    ? { kind: "shell" }
-    : undefined;
+  return permissions.shell === true && request.kind === "run" ? { kind: "shell" } : undefined;
 }
 
 /** The longest prefix of a granted path that the manifest or a parameter names literally. */

@@ -2,6 +2,7 @@
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
+import { legacyOptions } from "../standard/net/legacy-tls.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
 import { codeLoadingVariables } from "./environment.ts";
 import { normalizeArgument, normalizePath } from "./normalize.ts";
@@ -25,6 +26,9 @@ export type GrantRequest =
   | { readonly kind: "limits"; readonly limit: string }
   | { readonly kind: "net"; readonly url: string }
   | { readonly kind: "net"; readonly address: string; readonly port: number; readonly protocol: "tcp" | "udp" }
+  /** A DNS query. */
+  | { readonly kind: "net"; readonly name: string }
+  | { readonly kind: "legacyTls" }
   | { readonly kind: "listen"; readonly address: string; readonly port: number }
   | PathRequest
   | { readonly kind: "attributes"; readonly name: string }
@@ -68,6 +72,15 @@ export function absolutePath(path: string): string {
 export function httpUrl(url: string): URL {
   if (URL.canParse(url) && /^https?:/i.test(url)) return new URL(url);
   throw new AgentError("arguments", `${url} is not an http or https URL.`, { systemCode: "ERR_INVALID_URL" });
+}
+
+export function tlsRequests(tls: TlsOptions): GrantRequest[] {
+  return legacyOptions(tls).length > 0 ? [{ kind: "legacyTls" }] : [];
+}
+
+/** Whether a boolean permission grants the request, rather than a pattern. */
+export function needsFlag(request: GrantRequest): request is Extract<GrantRequest, { kind: "shell" | "legacyTls" }> {
+  return request.kind === "shell" || request.kind === "legacyTls";
 }
 
 /** Requests for the URL and for each virtual host that a Host header or a TLS server name would select. */
@@ -115,6 +128,8 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
       return { action: `start the daemon ${request.program}`, line: request.program };
     case "shell":
       return { action: `run the shell script ${request.script}`, line: request.script };
+    case "legacyTls":
+      return { action: "use legacy TLS", line: "true" };
     case "env": {
       const [name = ""] = request.variable.split("=");
       return { action: `set ${name} for a program, which decides what code runs`, line: request.variable };
@@ -127,6 +142,7 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
       return { action: `set the limit ${request.limit}`, line: request.limit };
     case "net": {
       if ("url" in request) return { action: `fetch ${request.url}`, line: request.url };
+      if ("name" in request) return { action: `resolve ${request.name}`, line: request.name };
       const endpoint = `${request.address}:${request.port}/${request.protocol}`;
       return { action: `use ${endpoint}`, line: endpoint };
     }
@@ -150,6 +166,6 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
 
 /** The last sentence of a denial. */
 export function allowedBy(request: GrantRequest): string {
-  const value = request.kind === "shell" ? "true" : `[${JSON.stringify(describeRequest(request).line)}]`;
+  const value = needsFlag(request) ? "true" : `[${JSON.stringify(describeRequest(request).line)}]`;
   return `Allowed by: permissions: { ${request.kind}: ${value} }.`;
 }

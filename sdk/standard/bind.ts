@@ -1,15 +1,14 @@
 // Wraps the functions of a plugin so that the standard APIs find the `ctx` of the call that uses them.
 
 import { AgentError, isAgentError } from "../mod.ts";
-import { Call, type StandardContext } from "./call.ts";
+import { Call, type Definition, type StandardContext } from "./call.ts";
 
 /** Creates `ctx.$`. Bundled only with plugins that use it. */
 type DollarFactory = (context: StandardContext, fail: (error: unknown) => void) => unknown;
 
-interface Binding {
+interface Binding extends Definition {
   /** A transport's call continues after `open` has returned, until its signal fires. */
   readonly outlivesResult: boolean;
-  readonly isStrict: boolean;
   readonly createDollar: DollarFactory | undefined;
 }
 
@@ -32,7 +31,9 @@ function isContext(value: unknown): value is StandardContext {
 export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknown {
   if (!isRecord(plugin) || !isRecord(plugin["spec"])) return plugin;
   const isStrict = plugin["spec"]["strict"] === true;
-  const binding = { outlivesResult: plugin["kind"] === "transport", isStrict, createDollar };
+  const { permissions } = plugin["spec"];
+  const asksForLegacyTls = isRecord(permissions) && permissions["legacyTls"] === true;
+  const binding = { outlivesResult: plugin["kind"] === "transport", isStrict, asksForLegacyTls, createDollar };
   return { ...plugin, spec: bindGroup(plugin["spec"], binding, FUNCTION_DEPTH) };
 }
 
@@ -61,7 +62,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
       if (!keepsCall) call.end();
       finish();
     };
-    const call: Call = new Call(context, binding.isStrict, (error) => {
+    const call: Call = new Call(context, binding, (error) => {
       if (settled) context.log.warn(`Uncaught error after the call had returned: ${textOf(error)}`);
       settle(() => reject(explained(error, call)));
     });

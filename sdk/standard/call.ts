@@ -1,6 +1,7 @@
 // Tracks the running plugin call for the standard APIs. They have no privileges of their own: each is a layer over that call's `ctx`.
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { Dns } from "../grants/names.ts";
 import type {
   BaseContext,
   FileReader,
@@ -25,6 +26,14 @@ export interface StandardContext extends BaseContext<unknown> {
   readonly tcp: TcpClient & TcpServer;
   readonly udp: Udp;
   readonly unix: UnixClient;
+  /** Absent on nodes before feature level 6. */
+  readonly dns?: Dns;
+}
+
+/** What the standard APIs need to know of a plugin's definition. */
+export interface Definition {
+  readonly isStrict: boolean;
+  readonly asksForLegacyTls: boolean;
 }
 
 const storage = new AsyncLocalStorage<Call | undefined>();
@@ -33,6 +42,7 @@ export class Call {
   readonly context: StandardContext;
   /** `strict` of the plugin's definition. */
   readonly isStrict: boolean;
+  readonly asksForLegacyTls: boolean;
   readonly #onFailure: (error: unknown) => void;
   readonly #cleanups = new Set<() => void>();
   readonly #unfinished = new Set<Promise<unknown>>();
@@ -41,9 +51,10 @@ export class Call {
   /** The last connection or request that was denied. Libraries tend to report such an error as something else. */
   denial: string | undefined;
 
-  constructor(context: StandardContext, isStrict: boolean, onFailure: (error: unknown) => void) {
+  constructor(context: StandardContext, definition: Definition, onFailure: (error: unknown) => void) {
     this.context = context;
-    this.isStrict = isStrict;
+    this.isStrict = definition.isStrict;
+    this.asksForLegacyTls = definition.asksForLegacyTls;
     this.#onFailure = onFailure;
   }
 

@@ -27,6 +27,13 @@ export function unsupported(api: string, instead: string): AgentError {
   return new AgentError("unimplemented", `${api} is not available to plugins. ${instead}`);
 }
 
+export function sharedClientError(): AgentError {
+  return new AgentError(
+    "generic",
+    "A client is shared between calls: its connection belongs to another call, and ends with it. Create the client inside the function that uses it.",
+  );
+}
+
 export function abortError(signal: AbortSignal): SystemError {
   return systemError("ABORT_ERR", "The operation was aborted", { name: "AbortError", cause: signal.reason });
 }

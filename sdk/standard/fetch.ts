@@ -2,8 +2,9 @@
 
 import type { HttpResponse, TlsOptions } from "../mod.ts";
 import { type Call, currentCall } from "./call.ts";
+import { unsupported } from "./errors.ts";
 import { endToEndHeaders } from "./http/headers.ts";
-import { FETCH } from "./http/option-tables.ts";
+import { checkHttpProtocols, FETCH } from "./http/option-tables.ts";
 import { checkOptions } from "./options.ts";
 
 /** Standard options, and how the server is to be verified. */
@@ -23,10 +24,18 @@ const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
 const CREDENTIAL_HEADERS = ["authorization", "proxy-authorization", "cookie", "host"];
 const BODY_HEADERS = ["content-encoding", "content-language", "content-location", "content-type", "content-length"];
+/** The format of DecompressionStream for each content coding. Unlike node:zlib, it costs no memory in a plugin that does not need it. */
+const FORMATS: ReadonlyMap<string, string> = new Map([
+  ["gzip", "gzip"],
+  ["x-gzip", "gzip"],
+  ["deflate", "deflate"],
+  ["br", "brotli"],
+]);
 
 export async function fetch(input: string | URL | Request, init?: FetchInit): Promise<Response> {
   const call = currentCall("fetch");
   checkOptions("fetch", FETCH, init);
+  checkHttpProtocols(init?.tls?.alpn);
   const request = new Request(input, init);
   const { signal } = request;
   signal.throwIfAborted();
@@ -107,9 +116,23 @@ function toResponse(call: Call, response: HttpResponse, hop: Hop, signal: AbortS
     },
     cancel: close,
   });
-  const encoding = headers.get("content-encoding")?.toLowerCase();
-  const isCompressed = encoding === "gzip" || encoding === "deflate";
-  return new Response(isCompressed ? body.pipeThrough(new DecompressionStream(encoding)) : body, init);
+  return new Response(decompressed(body, headers.get("content-encoding") ?? ""), init);
+}
+
+/** With an unknown coding, the body stays as it is. */
+function decompressed(body: ReadableStream<Uint8Array>, encoding: string): ReadableStream<Uint8Array> {
+  const formats = encoding.split(",").map((coding) => FORMATS.get(coding.trim().toLowerCase()));
+  if (formats.includes(undefined)) return body;
+
+  try {
+    return formats.reduceRight(
+      (stream, format) => stream.pipeThrough(Reflect.construct(DecompressionStream, [format])),
+      body,
+    );
+  } catch {
+    const error = unsupported("Brotli in fetch", "Without Deno it needs Node.js 24. Use node:https and node:zlib.");
+    return new ReadableStream({ start: (controller) => controller.error(error) });
+  }
 }
 
 /** A constructed Response has no URL, and its clones would lose it. */

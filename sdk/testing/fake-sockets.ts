@@ -2,8 +2,11 @@
 
 import type { Udp } from "../context.ts";
 import { AgentError } from "../errors.ts";
+import type { Dns } from "../grants/names.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer, TlsSession, UnixClient } from "../streams.ts";
+import { fakeDns, type ScriptedNames, scriptedAddresses } from "./fake-dns.ts";
 import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
+import { type ScriptedWebSocket, serveWebSocket } from "./fake-websocket.ts";
 
 /** Serves one connection, which is closed when it returns or throws. */
 export type ScriptedServer = (connection: Connection) => Promise<void>;
@@ -21,6 +24,10 @@ export interface ScriptedNetwork {
   readonly streams?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
   /** Servers with full control of the connection, by `ADDRESS:PORT` or Unix socket path. */
   readonly servers?: Readonly<Record<string, ScriptedServer>>;
+  /** WebSocket servers by `ADDRESS:PORT`. Each returns any number of responses to a message, and gets undefined when a socket opens. */
+  readonly webSockets?: Readonly<Record<string, ScriptedWebSocket>>;
+  /** DNS records by name and type, such as `{ "db.example": { A: ["192.0.2.1"] } }`. All other names are unknown to `node:dns`. */
+  readonly names?: ScriptedNames;
 }
 
 /** By `ADDRESS:PORT`. Any context of the same world can connect to them. */
@@ -29,12 +36,23 @@ export type FakeListeners = Map<string, (connection: Connection) => void>;
 /** The first ephemeral port. */
 const FAKE_PORT = 49_152;
 const CLIENT: Endpoint = { address: "127.0.0.1", port: FAKE_PORT - 1 };
-const SESSION: TlsSession = { protocol: "TLSv1.3", authorized: true };
+const CIPHER = "TLS_AES_256_GCM_SHA384";
+const SESSION: TlsSession = {
+  protocol: "TLSv1.3",
+  authorized: true,
+  handshake: { cipher: { name: CIPHER, standardName: CIPHER, version: "TLSv1.3" }, chain: [], isChainComplete: false },
+};
 
 type Stream = Pick<Connection, "read" | "write" | "end" | "close">;
 
 function fakeUdp(network: ScriptedNetwork, guard: FakeGuard): Udp {
   return {
+    async resolve(host) {
+      await guard();
+      // A peer can be scripted by its name, too.
+      const addresses = scriptedAddresses(network.names ?? {}, host);
+      return addresses.length === 0 ? [host] : addresses;
+    },
     async bind({ port }, receive) {
       await guard();
       return {
@@ -76,7 +94,12 @@ function answeringStream(network: ScriptedNetwork, name: string): Stream | undef
   };
 }
 
-function serving(server: ScriptedServer | undefined): ((connection: Connection) => void) | undefined {
+function serving(
+  { servers, webSockets }: ScriptedNetwork,
+  name: string,
+): ((connection: Connection) => void) | undefined {
+  const respond = webSockets?.[name];
+  const server = servers?.[name] ?? (respond && ((connection: Connection) => serveWebSocket(connection, respond)));
   return server && ((connection) => void server(connection).then(connection.close, connection.close));
 }
 
@@ -114,7 +137,7 @@ export function fakeSockets(
   listeners: FakeListeners,
   guard: FakeGuard,
   signal: AbortSignal,
-): { readonly udp: Udp; readonly tcp: TcpClient & TcpServer; readonly unix: UnixClient } {
+): { readonly udp: Udp; readonly tcp: TcpClient & TcpServer; readonly unix: UnixClient; readonly dns: Dns } {
   const opened: Pick<Stream, "close">[] = [];
   const keep = <Opened extends Pick<Stream, "close">>(one: Opened): Opened => {
     if (opened.push(one) === 1) signal.addEventListener("abort", () => void opened.map((each) => each.close()));
@@ -123,7 +146,7 @@ export function fakeSockets(
   const startTls = async (): Promise<TlsSession> => SESSION;
   const reach = (name: string, remote?: Endpoint): Stream | undefined => {
     const anywhere = remote && (listeners.get(`0.0.0.0:${remote.port}`) ?? listeners.get(`:::${remote.port}`));
-    const serve = serving(network.servers?.[name]) ?? listeners.get(name);
+    const serve = serving(network, name) ?? listeners.get(name);
     const answering = serve === undefined ? answeringStream(network, name) : undefined;
     const accept = serve ?? anywhere;
     if (answering !== undefined || accept === undefined) return answering;
@@ -153,6 +176,7 @@ export function fakeSockets(
   };
   return {
     udp: fakeUdp(network, guard),
+    dns: fakeDns(network.names ?? {}, guard),
     tcp: {
       async connect({ host, port, tls }) {
         const connection = await connect(`${host}:${port}`, "ECONNREFUSED", { address: host, port });

@@ -123,7 +123,7 @@ const WORKS = [
   "setTimeout(() => console.log(Buffer.from(process.platform), structuredClone(crypto.randomUUID())), 1).unref();",
 ];
 const FAILS = [
-  ...["document.title;", "Deno.pid;", 'require("a");', "__dirname;", "WebSocket;", "process.exit(1);"],
+  ...["document.title;", "Deno.pid;", 'require("a");', "__dirname;", "EventSource;", "process.exit(1);"],
   'import { readFileSync } from "node:fs"; readFileSync;',
   'import fs from "fs"; fs.existsSync;',
   'import * as files from "node:fs"; files.promises.symlink;',

@@ -23,6 +23,10 @@ import { reasonOf } from "./fence-harness.ts";
 const [ADDRESS, NAME] = ["192.0.2.7", "device.example.org"];
 const hosts = { [ADDRESS]: NAME, "2001:db8::7": NAME, "127.0.0.9": "near.example.org" };
 const LOGIN = { addresses: NAME, username: "admin", password: "secret" };
+const SWITCH = {
+  ...{ username: LOGIN.username, password: LOGIN.password, powerPath: "/redfish/v1/Systems/1" },
+  ...{ onText: ':"On"', offText: ':"Off"', onPath: "/", offPath: "/" },
+};
 
 async function serveUdp(device: ByteDevice, port: number, address = ADDRESS): Promise<void> {
   const socket = createSocket("udp4", (bytes, from) => {
@@ -79,9 +83,7 @@ inNamespaces("fence devices by host name", { hosts }, () => {
   test("redfish and http", async () => {
     await serveHttps(new FakeRedfish(), 443, tls);
     assert.deepEqual(await read("redfish", { ...LOGIN, fingerprints: fingerprint }, NAME), ON);
-    const { addresses: _, ...login } = LOGIN;
-    const asked = { powerPath: "/redfish/v1/Systems/1", onText: ':"On"', offText: ':"Off"', onPath: "/", offPath: "/" };
-    assert.deepEqual(await read("http", { ...login, ...asked, server: `https://${NAME}`, fingerprint }, "1"), ON);
+    assert.deepEqual(await read("http", { ...SWITCH, server: `https://${NAME}`, fingerprint }, "1"), ON);
   });
 
   test("an unknown host name is reported, and one that resolves to this machine is denied", async () => {
@@ -91,10 +93,16 @@ inNamespaces("fence devices by host name", { hosts }, () => {
     assert.match(await readOf("near.example.org"), /may not use 127\.0\.0\.9:623\/udp/);
   });
 
-  test("a BMC without TLS 1.2 is distinguished from an unreachable one", async () => {
+  test("a BMC without TLS 1.2 is distinguished from an unreachable one, and is reached with legacyTls", async () => {
     const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "DEFAULT@SECLEVEL=0" } as const;
     await serveHttps(new FakeRedfish(), 8443, { ...tls, ...old });
-    const outcome = await read("redfish", { ...LOGIN, port: "8443", fingerprints: fingerprint }, NAME);
-    assert.match(reasonOf(outcome), /TLS 1\.2.*firmware.*ipmi/);
+    const devices = {
+      redfish: { ...LOGIN, port: "8443", fingerprints: fingerprint },
+      http: { ...SWITCH, server: `https://${NAME}:8443`, fingerprint },
+    };
+    for (const [name, parameters] of Object.entries(devices)) {
+      assert.match(reasonOf(await read(name, parameters, NAME)), /TLS 1\.2.*firmware.*legacyTls=true/);
+      assert.deepEqual(await read(name, { ...parameters, legacyTls: "true" }, NAME), ON);
+    }
   });
 });

@@ -116,7 +116,7 @@ export function agentName(library: string): string {
 }
 
 /** Copies an installed package and what it depends on. `from`: the directory of the package that needs it. */
-function copyPackage(name: string, from: string, to: string): void {
+export function copyPackage(name: string, from: string, to: string): void {
   let base = from;
   while (base !== ROOT && !existsSync(join(base, "node_modules", name))) base = dirname(base);
   const source = join(base, "node_modules", name);

@@ -63,6 +63,36 @@ test("a plugin that uses newer members of ctx is refused until the older nodes a
   assert.equal((await install("add", "newer", newer)).ok, true);
 });
 
+test("DNS and newer TLS options are refused beside a node of level 5", {
+  skip: releaseMissing("7e4af94"),
+}, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  const [fresh, old] = cluster.nodes;
+  assert.ok(fresh && old);
+  cluster.start(fresh);
+  cluster.start(old, {}, releaseProgram("7e4af94"));
+  await cluster.together(fresh, old);
+  const add = async (name: string, source: string, ...flags: string[]) => {
+    writeFileSync(join(cluster.directory, `${name}.ts`), source);
+    return JSON.parse((await cluster.systole(fresh, "plugin", "add", `./${name}.ts`, "--yes", "--json", ...flags)).out);
+  };
+  const using = (name: string, module: string, use: string): string =>
+    `import api from "node:${module}";\n${agent(name, `async () => void api.${use}`)}`;
+
+  const legacy = agent("newer", "async () => {}").replace("permissions: {", "permissions: { legacyTls: true,");
+  for (const source of [
+    using("newer", "dns/promises", 'lookup("localhost")'),
+    using("newer", "tls", 'connect({ port: 1, minVersion: "TLSv1.3" })'),
+    legacy,
+  ])
+    assert.equal((await add("newer", source)).error?.code, "node-too-old", source);
+  // The older node does not know the permission, so it runs no plugin that asks for it.
+  assert.equal((await add("newer", legacy, "--allow-older-nodes")).ok, false);
+
+  assert.equal((await add("plain", using("plain", "tls", "connect({ port: 1 })"))).ok, true);
+  assert.equal((await add("udp", using("udp", "dgram", 'createSocket("udp4").send(WebSocket.name, 1)'))).ok, true);
+});
+
 test("a site of one node keeps its ticket through an upgrade", { skip: releaseMissing("7e4af94") }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1 });
   const node = cluster.node("n1");

@@ -1,13 +1,23 @@
 // Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without the newer members,
 // so a stop that uses one fails there, and the node is fenced.
 
-import { isTree, parseModule, type Tree } from "../../plugin-host/bundling.ts";
+import { isTree, parseModule, systoleCodeTest, type Tree } from "../../plugin-host/bundling.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 
-/** The first feature level with all of today's `ctx`. */
+/** The first feature level with streams and the standard APIs. */
 const STREAM_FEATURE_LEVEL = 5;
+/** The first feature level with all of today's `ctx`. */
+const DNS_FEATURE_LEVEL = 6;
+
+/** Options that level 5 refuses or ignores, in a plugin with `net` or `unix`. */
+const LEVEL_6_TLS_OPTIONS: ReadonlySet<string> = new Set([
+  ...["minVersion", "maxVersion", "ciphers", "ecdhCurve", "sigalgs", "minDHSize", "secureProtocol", "secureOptions"],
+  ...["checkServerIdentity", "verifyName"],
+]);
+/** A text of sdk/standard/dns/request.ts. */
+const DNS_MARK = "A query of node:dns";
 
 /** The released feature level 4: never extend these lists. */
 const OLD_PERMISSIONS: ReadonlySet<string> = new Set(
@@ -50,9 +60,12 @@ export async function checkOlderNodes(
   bytes: Uint8Array,
   { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
 ): Promise<string | undefined> {
-  const older = await membersBelow(connection, STREAM_FEATURE_LEVEL);
+  const older = await membersBelow(connection, DNS_FEATURE_LEVEL);
   if (older.length === 0) return undefined;
-  const needs = newerFeatures(plugin, bytes).join(", ");
+
+  const hasOldest = (await membersBelow(connection, STREAM_FEATURE_LEVEL)).length > 0;
+  const features = [...(hasOldest ? newerFeatures(plugin, bytes) : []), ...level6Features(plugin, bytes)];
+  const needs = [...new Set(features)].join(", ");
   const nodes = older.join(", ");
   if (needs === "")
     return `Note: an older release runs on ${nodes}. No use of a newer feature was found in ${plugin.name}.`;
@@ -73,6 +86,25 @@ export function newerFeatures({ permissions }: Pick<Manifest, "permissions">, by
     const module = node.type === "ImportDeclaration" ? textOf(node["source"]) : undefined;
     if (module !== undefined && !OLD_MODULES.has(module.replace(/^node:/, ""))) found.add(module);
     for (const name of namesUsedBy(node)) if (suspect.has(name)) found.add(`.${name}`);
+    for (const child of Object.values(node).flat()) if (isTree(child)) pending.push(child);
+  }
+  return [...found].sort();
+}
+
+/** Lists features in a bundle that level 5 lacks. The standard APIs name every option, so only the code of the plugin and its libraries counts. */
+export function level6Features({ permissions }: Pick<Manifest, "permissions">, bytes: Uint8Array): string[] {
+  const kinds = Object.keys(permissions);
+  const connects = kinds.includes("net") || kinds.includes("unix");
+  const text = Buffer.from(bytes).toString("utf8");
+  const isSystoleCode = systoleCodeTest(text);
+  const found = new Set(kinds.includes("legacyTls") ? ["permissions.legacyTls"] : []);
+  if (kinds.includes("net") && text.includes(DNS_MARK)) found.add("node:dns");
+
+  const pending: Tree[] = [parseModule(text).program];
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    const keys = connects && node.type === "ObjectExpression" ? keysOf(node) : [];
+    for (const key of keys)
+      if (LEVEL_6_TLS_OPTIONS.has(key) && !isSystoleCode(Number(node["start"]))) found.add(`.${key}`);
     for (const child of Object.values(node).flat()) if (isTree(child)) pending.push(child);
   }
   return [...found].sort();

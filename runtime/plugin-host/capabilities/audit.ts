@@ -3,13 +3,14 @@
 
 import { createWriteStream, type WriteStream } from "node:fs";
 import { finished } from "node:stream/promises";
-import { type GrantRequest, scopeSuffix } from "../../../sdk/grants/requests.ts";
+import { type GrantRequest, needsFlag, scopeSuffix } from "../../../sdk/grants/requests.ts";
 import { PERMISSION_KINDS, type Permissions } from "../../../sdk/permissions.ts";
 import { errorText } from "../../os/errors.ts";
+import { isFlag } from "./grants.ts";
 
 type AuditedKind = GrantRequest["kind"];
 
-const AUDITED_KINDS: readonly AuditedKind[] = [...PERMISSION_KINDS, "shell"];
+const AUDITED_KINDS: readonly AuditedKind[] = [...PERMISSION_KINDS, "shell", "legacyTls"];
 
 export interface PluginUse {
   /** ISO 8601. */
@@ -128,7 +129,7 @@ export function proposedLine(
   exactPattern: string,
   values: Readonly<Record<string, unknown>>,
 ): string {
-  if (request.kind === "shell") return "true";
+  if (needsFlag(request)) return "true";
   // These stars are meant as wildcards.
   const suffix = "path" in request ? scopeSuffix(request) : "";
   return withPlaceholders(exactPattern.slice(0, exactPattern.length - suffix.length), values) + suffix;
@@ -185,7 +186,7 @@ export function proposePermissions(text: string): {
       permissions: Object.fromEntries(
         AUDITED_KINDS.flatMap((kind) => {
           const lines = kinds.get(kind);
-          return lines === undefined ? [] : [[kind, kind === "shell" ? true : [...lines].sort()]];
+          return lines === undefined ? [] : [[kind, isFlag(kind) ? true : [...lines].sort()]];
         }),
       ),
     }));

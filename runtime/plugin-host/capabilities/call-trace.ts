@@ -20,7 +20,7 @@ export interface CapabilityCall {
 }
 
 /** Members of TLS options and sessions: a key need not be a secret parameter, and a certificate fills the screen. */
-const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate"]);
+const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate", "handshake"]);
 
 /** Maps all strings in a value, and hides TLS material. */
 function mapTexts(value: unknown, change: (text: string) => string): unknown {

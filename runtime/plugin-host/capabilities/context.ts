@@ -3,6 +3,7 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import { commandTimeout } from "../../../sdk/errors.ts";
+import { ResolvedNames } from "../../../sdk/grants/names.ts";
 import { daemonRequests, httpRequests } from "../../../sdk/grants/requests.ts";
 import type {
   Attributes,
@@ -34,7 +35,7 @@ import { type Guard, grantedCluster } from "./cluster.ts";
 import { checkDaemonStart } from "./daemon-check.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
-import type { Grants, InstanceGrants } from "./grants.ts";
+import { type Grants, type InstanceGrants, withResolvedNames } from "./grants.ts";
 import { grantedIo, type HostIo, lifetimeGuard } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { hostCrypto } from "./network/ciphers.ts";
@@ -111,7 +112,9 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
 const MAX_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
-export function createContext(parts: ContextParts, call: CallParts): HostContext {
+export function createContext(shared: ContextParts, call: CallParts): HostContext {
+  const resolved = new ResolvedNames();
+  const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved) };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
   const guard = lifetimeGuard(lifetime);
@@ -130,7 +133,7 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
     sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
-    io: () => (io ??= grantedIo(parts, lifetime)),
+    io: () => (io ??= grantedIo(parts, lifetime, resolved)),
   };
   if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, lifetime));
   if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);

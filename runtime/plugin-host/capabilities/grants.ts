@@ -1,8 +1,15 @@
 // Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher is in sdk/grants/.
 
 import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";
+import type { ResolvedNames } from "../../../sdk/grants/names.ts";
 import { hasHiddenWildcard } from "../../../sdk/grants/normalize.ts";
-import { allowedBy, describeRequest, type GrantRequest, type PathRequest } from "../../../sdk/grants/requests.ts";
+import {
+  allowedBy,
+  describeRequest,
+  type GrantRequest,
+  needsFlag,
+  type PathRequest,
+} from "../../../sdk/grants/requests.ts";
 import type { PermissionFlag, PermissionKind, Permissions } from "../../../sdk/permissions.ts";
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -84,12 +91,20 @@ export function createGrants(
           `${action}: its manifest asks for permissions.${requestedGrant.kind}${pattern}, ${withheld}`,
         );
       }
-      const has =
-        request.kind === "shell"
-          ? "it does not declare permissions.shell, which can run anything"
-          : `its permissions.${request.kind} has ${formatPatterns(permissions[request.kind] ?? [])}`;
+      const has = needsFlag(request)
+        ? `it does not declare permissions.${request.kind}${request.kind === "shell" ? ", which can run anything" : ""}`
+        : `its permissions.${request.kind} has ${formatPatterns(permissions[request.kind] ?? [])}`;
       refuse("permission-denied", `${action}: ${has}. ${allowedBy(request)}`);
     },
+  };
+}
+
+/** The grants of one call: they also allow the addresses that it has found for granted names. */
+export function withResolvedNames(grants: InstanceGrants, resolved: ResolvedNames): InstanceGrants {
+  return {
+    ...grants,
+    allows: (request) => grants.allows(resolved.byName(request, grants.allows)),
+    check: (request) => grants.check(resolved.byName(request, grants.allows)),
   };
 }
 

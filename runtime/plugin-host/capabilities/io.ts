@@ -1,11 +1,13 @@
 // Assembles the file, process and socket capabilities of one call.
 
+import type { Dns, ResolvedNames } from "../../../sdk/grants/names.ts";
 import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
 import type { InstanceLimits } from "./limits.ts";
+import { grantedDns } from "./network/dns.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
 import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
@@ -17,6 +19,7 @@ export interface HostIo {
   readonly http: Http;
   readonly tcp: TcpClient & TcpServer;
   readonly unix: UnixClient;
+  readonly dns: Dns;
 }
 
 /** After the deadline, a capability neither starts nor returns a result. */
@@ -30,7 +33,7 @@ export function lifetimeGuard(lifetime: Lifetime): Guard {
     };
 }
 
-export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: Guard): HostIo {
+export function guardedIo({ fs, spawn, shell, http, tcp, unix, dns }: HostIo, guard: Guard): HostIo {
   return {
     fs: {
       readText: guard(fs.readText),
@@ -52,10 +55,15 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: 
     http: { request: guard(http.request) },
     tcp: { connect: guard(tcp.connect), listen: guard(tcp.listen) },
     unix: { connect: guard(unix.connect) },
+    dns: { lookup: guard(dns.lookup), resolve: guard(dns.resolve) },
   };
 }
 
-export function grantedIo(parts: ProgramDeps & { readonly limits: InstanceLimits }, lifetime: Lifetime): HostIo {
+export function grantedIo(
+  parts: ProgramDeps & { readonly limits: InstanceLimits },
+  lifetime: Lifetime,
+  resolved: ResolvedNames,
+): HostIo {
   const { grants } = parts;
   const scope = new CallScope(lifetime, parts.limits);
   const { spawn, shell } = grantedPrograms(parts, scope);
@@ -65,5 +73,6 @@ export function grantedIo(parts: ProgramDeps & { readonly limits: InstanceLimits
       (await import("./network/http-request.ts")).requestHttp(grants, scope, url, options),
   };
   const [tcp, unix] = [grantedTcp(grants, scope), grantedUnix(grants, scope)];
-  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix }, lifetimeGuard(lifetime));
+  const dns = grantedDns(grants, scope, resolved);
+  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, lifetimeGuard(lifetime));
 }

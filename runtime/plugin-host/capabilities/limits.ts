@@ -21,6 +21,7 @@ const CONCURRENCY_LIMITS = {
   // Counted apart, so that incoming connections cannot use up the outgoing ones.
   accepted: { most: 128, what: "incoming connections" },
   listeners: { most: 8, what: "listeners" },
+  queries: { most: 64, what: "DNS queries" },
   processes: { most: 4, what: "searches through all processes" },
 } as const;
 

@@ -40,10 +40,17 @@ export interface BundleOptions {
 interface Needs {
   readonly standardApis: boolean;
   readonly dollar: boolean;
+  readonly webSocket: boolean;
+  readonly legacyCiphers: boolean;
 }
 
 const OUTPUT_FILE = "plugin.bundle.js";
 const GLOBAL_MARKER = "systoleGlobalMarker";
+const WEBSOCKET_MARKER = `${GLOBAL_MARKER}.WebSocket`;
+/** Reads the global, also as a member of `globalThis`. undici only assigns it. */
+const USES_WEBSOCKET = new RegExp(`${WEBSOCKET_MARKER}\\b(?!=[^=])`);
+/** The end of a string that names a cipher of sdk/standard/legacy-ciphers.ts. */
+const USES_LEGACY_CIPHER = /(-cfb|\bdes-cbc)["'`]/i;
 const DEFINE = {
   "process.env.NODE_ENV": '"production"',
   "import.meta": JSON.stringify({ url: `file:///${OUTPUT_FILE}` }),
@@ -76,10 +83,10 @@ export async function bundlePackage(
 
   const needs = await survey(source, options);
   const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
-  const { outputFiles = [], metafile } = await build(source, new Resolver(source, false), entry, {
+  const { outputFiles = [], metafile } = await build(source, new Resolver(source, false, needs.legacyCiphers), entry, {
     metafile: options.onInputs !== undefined,
     ...(needs.standardApis ? { banner: { js: BANNER } } : {}),
-    ...(needs.standardApis && options.realGlobals !== true ? { inject: [`${PROVIDED}:standard/globals.ts`] } : {}),
+    ...(needs.standardApis && options.realGlobals !== true ? { inject: injectedFiles(needs) } : {}),
     ...(forDebugger
       ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.directory}/`).href }
       : { sourcemap: "external", minifySyntax: true }),
@@ -92,6 +99,12 @@ export async function bundlePackage(
   if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.directory), source);
   const cut = cutSourceMap(code, source.directory);
   return { ...(await closedBundle(cut.code, source)), debugComments: cut.comments };
+}
+
+function injectedFiles({ webSocket }: Needs): string[] {
+  // Every file imports each injected one. In this order, globals.ts has been evaluated before the other changes it.
+  const files = webSocket ? ["websocket/global.ts", "globals.ts"] : ["globals.ts"];
+  return files.map((file) => `${PROVIDED}:standard/${file}`);
 }
 
 function readPacked({ directory, entry, shown }: PackageSource): Uint8Array {
@@ -108,7 +121,10 @@ async function survey(source: PackageSource, options: BundleOptions): Promise<Ne
   const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
   const entry = entryOf(source, { standardApis: false, dollar: false }, options);
   const { outputFiles, mangleCache, warnings } = await build(source, resolver, entry, {
-    define: { ...DEFINE, ...Object.fromEntries(watched.map((name) => [name, GLOBAL_MARKER])) },
+    define: {
+      ...DEFINE,
+      ...Object.fromEntries(watched.map((name) => [name, name === "WebSocket" ? WEBSOCKET_MARKER : GLOBAL_MARKER])),
+    },
     // The cache lists the properties of this name that the code has.
     mangleProps: /^\$$/,
     mangleQuoted: true,
@@ -123,10 +139,19 @@ async function survey(source: PackageSource, options: BundleOptions): Promise<Ne
   const code = outputFiles?.[0]?.text ?? "";
   const dollar = mangleCache?.["$"] !== undefined;
   const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);
-  return { dollar, standardApis: dollar || requires || resolver.usesStandardModule || code.includes(GLOBAL_MARKER) };
+  return {
+    standardApis: dollar || requires || resolver.usesStandardModule || code.includes(GLOBAL_MARKER),
+    dollar,
+    webSocket: USES_WEBSOCKET.test(code),
+    legacyCiphers: /create(C|Dec)ipheriv/.test(code) && USES_LEGACY_CIPHER.test(code),
+  };
 }
 
-function entryOf(source: PackageSource, needs: Needs, { allExports }: BundleOptions): string {
+function entryOf(
+  source: PackageSource,
+  needs: Pick<Needs, "standardApis" | "dollar">,
+  { allExports }: BundleOptions,
+): string {
   const file = JSON.stringify(`./${source.entry}`);
   const named = allExports === true ? `export * from ${file};` : "";
   if (!needs.standardApis) return `export { default } from ${file};${named}`;

@@ -35,11 +35,13 @@ export class Resolver {
   usesStandardModule = false;
   readonly #source: PackageSource;
   readonly #providedAreExternal: boolean;
+  readonly #addsLegacyCiphers: boolean;
 
-  /** `providedAreExternal`: only the package's own code is wanted. */
-  constructor(source: PackageSource, providedAreExternal: boolean) {
+  /** `providedAreExternal`: only the package's own code is wanted. `addsLegacyCiphers`: its `node:crypto` gets those that Deno lacks. */
+  constructor(source: PackageSource, providedAreExternal: boolean, addsLegacyCiphers = false) {
     this.#source = source;
     this.#providedAreExternal = providedAreExternal;
+    this.#addsLegacyCiphers = addsLegacyCiphers;
   }
 
   get plugin(): Plugin {
@@ -121,6 +123,7 @@ export class Resolver {
       return provided(`required/${name}`);
     if (name === "os" && (namespace === PROVIDED || isDependency(this.#shown(importer))))
       return provided("standard/library-os.ts");
+    if (name === "crypto" && this.#addsLegacyCiphers && !isStandard) return provided("standard/legacy-ciphers.ts");
     if (found.is === "layer") return provided(`standard/${found.file}`);
     return { path: `node:${name}`, external: true, sideEffects: false };
   }

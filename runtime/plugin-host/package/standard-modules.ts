@@ -8,9 +8,9 @@ import { releaseFile } from "./release-file.ts";
 
 export const STANDARD_DIRECTORY = releaseFile("sdk/standard/", "standard/");
 
-/** The globals that the bundler replaces by those of sdk/standard/globals.ts. */
+/** The globals that the bundler replaces by those of sdk/standard/. */
 export const INJECTED_GLOBALS = [
-  ...["fetch", "process", "global", "globalThis", "self", "queueMicrotask"],
+  ...["fetch", "WebSocket", "process", "global", "globalThis", "self", "queueMicrotask"],
   ...["setTimeout", "clearTimeout", "setInterval", "clearInterval", "setImmediate"],
 ] as const;
 
@@ -20,7 +20,6 @@ const FULL_TRUST = "A plugin that needs it has to ask for full trust.";
 export const UNAVAILABLE_MODULES: Readonly<Record<string, string>> = {
   cluster: "Start processes with ctx.daemon.",
   console: "Use the global console.",
-  dgram: "Use ctx.udp.",
   http2: "Use fetch or node:https.",
   inspector: "Debug with systole agent run --inspect.",
   vm: "A plugin cannot evaluate text as code.",

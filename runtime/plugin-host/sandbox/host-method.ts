@@ -86,6 +86,9 @@ export const strict = { additionalProperties: false };
 export const env = Type.Optional(Type.Record(Type.String(), Type.String()));
 
 const text = Type.Optional(Type.String());
+const flag = Type.Optional(Type.Boolean());
+const tlsVersion = Type.Optional(Type.Enum(["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"]));
+const algorithms = Type.Optional(Type.String({ minLength: 1, maxLength: 8_192 }));
 export const tlsOptions = Type.Object(
   {
     ca: text,
@@ -94,7 +97,16 @@ export const tlsOptions = Type.Object(
     cert: text,
     key: text,
     passphrase: text,
-    verify: Type.Optional(Type.Boolean()),
+    verify: flag,
+    verifyName: flag,
+    minVersion: tlsVersion,
+    maxVersion: tlsVersion,
+    ciphers: algorithms,
+    ecdhCurve: algorithms,
+    sigalgs: algorithms,
+    minDHSize: Type.Optional(Type.Integer({ minimum: 1, maximum: 65_536 })),
+    unsafeRenegotiation: flag,
+    legacy: flag,
     alpn: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 255 }), { maxItems: 16 })),
   },
   strict,

@@ -1,6 +1,7 @@
 // Host methods for files and streams. Bytes travel in Base64, and the trace shows only their count.
 
 import * as Type from "typebox";
+import { RECORD_TYPES } from "../../../sdk/grants/names.ts";
 import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { FILE_LIMIT_BYTES, tooLarge } from "../capabilities/files/files.ts";
@@ -239,6 +240,29 @@ const NETWORK_METHODS: readonly HostMethod[] = [
   ),
 ];
 
+const name = Text({ maxLength: 255 });
+const lookupOptions = Form({ family: Type.Enum([0, 4, 6]), hints: Integer({ minimum: 0, maximum: 255 }) }, strict);
+const server = Form({ address: name, port: Integer({ minimum: 1, maximum: 65_535 }) }, strict);
+const queryOptions = Form(
+  {
+    servers: Optional(List(server, { maxItems: 16 })),
+    timeoutMs,
+    tries: Optional(Integer({ minimum: 1, maximum: 16 })),
+  },
+  strict,
+);
+
+const DNS_METHODS: readonly HostMethod[] = [
+  method("dns.lookup", Form({ name, options: lookupOptions }), ({ io }, { name, options }) =>
+    io().dns.lookup(name, options),
+  ),
+  method(
+    "dns.resolve",
+    Form({ name, type: Type.Enum(RECORD_TYPES), options: queryOptions }),
+    ({ io }, { name, type, options }) => io().dns.resolve(name, type, options),
+  ),
+];
+
 const STREAM_METHODS: readonly HostMethod[] = [
   method(
     "stream.read",
@@ -266,5 +290,6 @@ export const IO_METHODS: readonly HostMethod[] = [
   ...FILE_METHODS,
   ...PROGRAM_METHODS,
   ...NETWORK_METHODS,
+  ...DNS_METHODS,
   ...STREAM_METHODS,
 ];

@@ -2,7 +2,7 @@
 
 import type { AgentOptions, RequestOptions } from "node:http";
 import { CONNECT } from "../net/options.ts";
-import { ignored, type OptionTable, refused } from "../options.ts";
+import { ignored, type OptionTable, refused, reportUnsupported } from "../options.ts";
 
 /** The host's limit. */
 const MAX_HEADER_BYTES = 64 * 1024;
@@ -72,3 +72,9 @@ export const FETCH: OptionTable<RequestInit> = {
   referrerPolicy: "harmless",
   window: "harmless",
 };
+
+/** The node speaks only HTTP/1.1, and offers only that. */
+export function checkHttpProtocols(protocols: readonly string[] | undefined): void {
+  if (protocols?.some((name) => name !== "http/1.1"))
+    reportUnsupported("ALPN with another protocol than http/1.1 in an HTTP request", "Use node:tls.");
+}

@@ -7,7 +7,7 @@ import type { RouteOptions } from "../net/options.ts";
 import { hostTlsOptions, type NodeTlsOptions } from "../net/tls-options.ts";
 import { checkOptions, reportUnsupported } from "../options.ts";
 import type { AgentLimits } from "./agent.ts";
-import { AGENT, REQUEST } from "./option-tables.ts";
+import { AGENT, checkHttpProtocols, REQUEST } from "./option-tables.ts";
 
 export type HeaderValue = string | number | readonly string[];
 
@@ -107,7 +107,8 @@ export function requestTarget(args: readonly unknown[]): RequestTarget {
   const isSecure = protocol === "https:";
   if (isSecure && options.checkServerIdentity !== undefined)
     throw unsupported("The option checkServerIdentity of https", "Use servername or ca.");
-  const { ALPNProtocols: _, ...tls } = options;
+  const tls = isSecure ? hostTlsOptions(options) : undefined;
+  checkHttpProtocols(tls?.alpn);
   return {
     protocol,
     hostname: (given.hostname || given.host || "localhost").replace(/^\[(.*)\]$/, "$1"),
@@ -115,7 +116,7 @@ export function requestTarget(args: readonly unknown[]): RequestTarget {
     path: given.path || "/",
     method: (given.method || "GET").toUpperCase(),
     headers: headersOf(given),
-    tls: isSecure ? hostTlsOptions(tls) : undefined,
+    tls,
     socketPath: options.socketPath || undefined,
     timeoutMs: given.timeout ?? options.timeout,
     signal: given.signal,

@@ -8,6 +8,7 @@ import { abortError, systemError, unsupported } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
 import { routeOf } from "../net/options.ts";
 import { Socket } from "../net/socket.ts";
+import { sessionMembers } from "../net/tls-session.ts";
 import { nextTick } from "../node/process.ts";
 import { setImmediate } from "../node/timers.ts";
 import { reportUnsupported } from "../options.ts";
@@ -25,15 +26,20 @@ type Done = (error?: Error | null) => void;
 class RequestSocket extends Socket {
   readonly #request: ClientRequest;
   /** Known with the response. */
-  details: HttpResponse["details"];
+  #details: HttpResponse["details"];
 
   constructor(request: ClientRequest) {
     super();
     this.#request = request;
   }
 
+  describe(details: HttpResponse["details"]): void {
+    this.#details = details;
+    if (details?.tls !== undefined) Object.assign(this, sessionMembers(details.tls));
+  }
+
   override get endpoints(): Pick<Connection, "local" | "remote"> {
-    return this.details ?? {};
+    return this.#details ?? {};
   }
 
   override setTimeout(timeoutMs: number, listener?: () => void): this {
@@ -223,7 +229,7 @@ export class ClientRequest extends Writable {
       return;
     }
 
-    if (this.socket instanceof RequestSocket) this.socket.details = response.details;
+    if (this.socket instanceof RequestSocket) this.socket.describe(response.details);
     this.res = new IncomingMessage(this.#call, response, this, joinsDuplicateHeaders);
     if ("rest" in response && response.status === SWITCHING_PROTOCOLS) {
       this.res.complete = true;

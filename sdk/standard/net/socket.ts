@@ -3,9 +3,9 @@
 
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
-import { AgentError, type Connection, type TcpPeer } from "../../mod.ts";
+import type { Connection, TcpPeer } from "../../mod.ts";
 import { type Call, currentCall, findCall } from "../call.ts";
-import { abortError, systemError } from "../errors.ts";
+import { abortError, sharedClientError, systemError } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
 import { setImmediate } from "../node/timers.ts";
 import { checkOptions, reportUnsupported } from "../options.ts";
@@ -51,13 +51,6 @@ export function connectArguments(args: readonly unknown[]): { options: SocketOpt
 export function peerOf(call: Call, options: SocketOptions): TcpPeer {
   const host = options.host || "localhost";
   return { host, port: Number(options.port), ...routeOf(call, host, options) };
-}
-
-function sharedClientError(): AgentError {
-  return new AgentError(
-    "generic",
-    "A client is shared between calls: its connection belongs to another call, and ends with it. Create the client inside the function that uses it.",
-  );
 }
 
 export class Socket extends Duplex {

@@ -1,32 +1,56 @@
-// `node:dns/promises`. The host resolves a name when it connects, and checks the result; a plugin gets no resolver of its own.
+// `node:dns/promises`. The node sends the queries, and only for names that `permissions.net` has.
 
-import { systemError, unavailable } from "../errors.ts";
-import { isIP } from "../net/addresses.ts";
+import * as codes from "../dns/codes.ts";
+import { getDefaultResultOrder, lookup, setDefaultResultOrder } from "../dns/lookup.ts";
+import {
+  defaultClient,
+  getServers,
+  queryFunctions,
+  type ResolverOptions,
+  resolveAny,
+  resolverMembers,
+  setServers,
+} from "../dns/resolver.ts";
+import { unavailable } from "../errors.ts";
 
-const INSTEAD = "Connect to the name itself: the node resolves it.";
-
-export async function resolve(name: string): Promise<never> {
-  throw systemError("ENOTIMP", `DNS queries are not available to plugins (${name}). ${INSTEAD}`, { hostname: name });
+export class Resolver {
+  constructor(options?: ResolverOptions) {
+    Object.assign(
+      this,
+      resolverMembers(options, (query) => query),
+    );
+  }
 }
 
-/** Succeeds only for an IP address. */
-export async function lookup(name: string, options?: unknown): Promise<unknown> {
-  const family = isIP(name);
-  if (family === 0) return await resolve(name);
-  const found = { address: name, family };
-  return options instanceof Object && "all" in options && options.all === true ? [found] : found;
-}
-
-export const Resolver = unavailable("dns.Resolver", INSTEAD);
-
-export { resolve as resolve4, resolve as resolve6, resolve as resolveSrv, resolve as resolveTxt, resolve as reverse };
-export default {
-  lookup,
+const queries = queryFunctions(defaultClient, (query) => query);
+export const {
   resolve,
-  resolve4: resolve,
-  resolve6: resolve,
-  resolveSrv: resolve,
-  resolveTxt: resolve,
-  reverse: resolve,
+  resolve4,
+  resolve6,
+  resolveCaa,
+  resolveCname,
+  resolveMx,
+  resolveNaptr,
+  resolveNs,
+  resolvePtr,
+  resolveSoa,
+  resolveSrv,
+  resolveTxt,
+  reverse,
+} = queries;
+export const lookupService = unavailable("dns.lookupService", "Use dns.reverse.");
+
+export * from "../dns/codes.ts";
+export { getDefaultResultOrder, getServers, lookup, resolveAny, setDefaultResultOrder, setServers };
+export default {
+  ...codes,
+  ...queries,
+  getDefaultResultOrder,
+  getServers,
+  lookup,
+  lookupService,
   Resolver,
+  resolveAny,
+  setDefaultResultOrder,
+  setServers,
 };

@@ -1,47 +1,64 @@
 // `node:dns`: the callback forms of dns-promises.ts.
 
-import promises, { Resolver } from "./dns-promises.ts";
+import { findCall } from "../call.ts";
+import { defaultClient, queryFunctions, type ResolverOptions, resolverMembers } from "../dns/resolver.ts";
+import promises, {
+  getDefaultResultOrder,
+  getServers,
+  lookupService,
+  resolveAny,
+  setDefaultResultOrder,
+  setServers,
+} from "./dns-promises.ts";
 import { nextTick } from "./process.ts";
 
-function withCallback(query: (name: string, options: unknown) => Promise<unknown>) {
-  return (name: string, ...rest: unknown[]): void => {
-    const callback = rest.at(-1);
-    if (typeof callback !== "function") throw new TypeError("The callback must be a function.");
-    const answer = (...args: unknown[]): void => nextTick(() => callback(...args));
-    query(name, rest[0]).then(
-      (found) =>
-        found instanceof Object && "address" in found && "family" in found
-          ? answer(null, found.address, found.family)
-          : answer(null, found),
-      answer,
-    );
+/** `spread`: the arguments of the callback for a result. */
+function withCallback(
+  query: (name: unknown, options?: never) => Promise<unknown>,
+  spread = (result: unknown) => [result],
+) {
+  return (...args: unknown[]): void => {
+    const callback = args.pop();
+    if (typeof callback !== "function")
+      throw Object.assign(new TypeError("The callback must be a function."), { code: "ERR_INVALID_ARG_TYPE" });
+
+    const call = findCall();
+    const answer = (...results: unknown[]): void => {
+      if (call?.ended !== true) nextTick(() => callback(...results));
+    };
+    const result: Promise<unknown> = Reflect.apply(query, undefined, args);
+    result.then((found) => answer(null, ...spread(found)), answer);
   };
 }
 
-export const lookup = withCallback(promises.lookup);
-export const resolve = withCallback(promises.resolve);
-export const [ADDRCONFIG, V4MAPPED, ALL] = [32, 8, 16];
+export class Resolver {
+  constructor(options?: ResolverOptions) {
+    Object.assign(this, resolverMembers(options, withCallback));
+  }
+}
 
-export {
-  promises,
-  Resolver,
-  resolve as resolve4,
-  resolve as resolve6,
-  resolve as resolveSrv,
-  resolve as resolveTxt,
-  resolve as reverse,
-};
-export default {
-  lookup,
+export const lookup = withCallback(promises.lookup, (found) =>
+  found instanceof Object && "address" in found && "family" in found ? [found.address, found.family] : [found],
+);
+Object.assign(lookup, { [Symbol.for("nodejs.util.promisify.custom")]: promises.lookup });
+
+const queries = queryFunctions(defaultClient, withCallback);
+export const {
   resolve,
-  resolve4: resolve,
-  resolve6: resolve,
-  resolveSrv: resolve,
-  resolveTxt: resolve,
-  reverse: resolve,
-  Resolver,
-  promises,
-  ADDRCONFIG,
-  V4MAPPED,
-  ALL,
-};
+  resolve4,
+  resolve6,
+  resolveCaa,
+  resolveCname,
+  resolveMx,
+  resolveNaptr,
+  resolveNs,
+  resolvePtr,
+  resolveSoa,
+  resolveSrv,
+  resolveTxt,
+  reverse,
+} = queries;
+
+export * from "../dns/codes.ts";
+export { getDefaultResultOrder, getServers, lookupService, promises, resolveAny, setDefaultResultOrder, setServers };
+export default { ...promises, ...queries, lookup, promises, Resolver };

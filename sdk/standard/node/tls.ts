@@ -1,44 +1,46 @@
 // `node:tls`, as a client. The host performs the handshake and verifies the server.
 
 import { X509Certificate } from "node:crypto";
-import type { TlsSession } from "../../mod.ts";
+import type { TlsOptions, TlsSession } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { systemError, unavailable, unsupported } from "../errors.ts";
 import { isIP } from "../net/addresses.ts";
-import { type Channel, connectArguments, Socket, type SocketOptions } from "../net/socket.ts";
+import { CONNECT } from "../net/options.ts";
+import { type Channel, connectArguments, peerOf, Socket, type SocketOptions } from "../net/socket.ts";
 import { hostTlsOptions, type NodeTlsOptions } from "../net/tls-options.ts";
+import { sessionMembers } from "../net/tls-session.ts";
+import { checkOptions, ignored, isSupportedByNode, reportUnsupported } from "../options.ts";
 
 interface ConnectOptions extends SocketOptions, NodeTlsOptions {
   readonly socket?: unknown;
-  /** Runs in addition to the host's check of the name. */
   readonly checkServerIdentity?: (name: string, certificate: object) => Error | undefined;
 }
 
+const AS_CLIENT = "A plugin is a TLS client only.";
+const SERVER_OPTIONS = { isServer: ignored(AS_CLIENT, [false]), server: ignored(AS_CLIENT) };
+
+/** It also has the members of `sessionMembers`. */
 export class TLSSocket extends Socket {
-  readonly encrypted = true;
-  authorized = false;
-  authorizationError: string | null = null;
-  alpnProtocol: string | false = false;
-  readonly servername: string | undefined;
+  servername: string | false | null = null;
   readonly #options: ConnectOptions;
   #session: TlsSession | undefined;
 
   constructor(plain?: unknown, options: ConnectOptions = {}) {
     super(options);
+    checkOptions("tls.TLSSocket", SERVER_OPTIONS, options);
+    Object.assign(this, sessionMembers(undefined));
     this.#options = options;
-    this.servername = options.servername ?? undefined;
     if (!(plain instanceof Socket)) {
       // http2-wrapper, which got imports, reads this of a socket that it never uses.
       if (plain) Object.assign(this, { _handle: { _parentWrap: {} } });
       return;
     }
     const call = currentCall("tls.connect");
+    const tls = this.#hostOptions(call, options.host);
     this.once("close", () => plain.destroy());
     plain.once("close", () => this.destroy());
     // The error reaches this socket, too, and libraries move their listeners here.
     plain.on("error", (error) => this.destroy(error));
-    const { host, servername } = options;
-    const tls = hostTlsOptions({ ...options, servername: servername || (host ?? null) });
     const upgrade = async (): Promise<Channel> => {
       const channel = await plain.handOver();
       // A read that is waiting may bring the first decrypted bytes before the handshake is reported.
@@ -49,12 +51,24 @@ export class TLSSocket extends Socket {
     this.open(call, upgrade());
   }
 
+  /** `host`: the server's name, where the connection does not have it. */
+  #hostOptions(call: Call, host?: string): TlsOptions {
+    const { servername, checkServerIdentity: check } = this.#options;
+    const tls = hostTlsOptions({ ...this.#options, servername: servername || (host ?? null) });
+    // In Node.js the function replaces the check of the name. Earlier releases made both, and other plugins may rely on that.
+    const replacesCheck = call.isStrict && Boolean(check) && check !== checkServerIdentity;
+    return replacesCheck && isSupportedByNode(call, "The option checkServerIdentity")
+      ? { ...tls, verifyName: false }
+      : tls;
+  }
+
   /** Connects with TLS from the first byte. */
   dial(call: Call): this {
     const { host, port, path } = this.#options;
-    const tls = hostTlsOptions(this.#options);
+    checkOptions("tls.connect", CONNECT, this.#options);
+    const tls = this.#hostOptions(call, path ? host : undefined);
     const { tcp, unix } = call.context;
-    if (!path) return this.open(call, tcp.connect({ host: host || "localhost", port: Number(port), tls }), { port });
+    if (!path) return this.open(call, tcp.connect({ ...peerOf(call, this.#options), tls }), { port });
     const upgrade = async () => {
       const connection = await unix.connect(path);
       this.#session = await connection.startTls(tls);
@@ -64,37 +78,21 @@ export class TLSSocket extends Socket {
   }
 
   override verify({ connection }: Channel): void {
-    this.#session ??= connection.tls;
-    this.authorized = this.#session?.authorized ?? false;
-    this.alpnProtocol = this.#session?.alpn ?? false;
+    const members = sessionMembers(this.#session ?? connection.tls);
     const { checkServerIdentity: check, servername, host, rejectUnauthorized } = this.#options;
-    const problem = this.authorized ? check?.(servername || host || "localhost", this.getPeerCertificate()) : undefined;
-    if (problem) this.authorized = false;
-    if (!this.authorized) this.authorizationError = problem?.message ?? "The certificate was not verified.";
-    if (problem && rejectUnauthorized !== false) this.destroy(problem);
+    Object.assign(this, members, { servername: servername || false });
+    if (!members.authorized) return;
+
+    const problem = check?.(servername || host || "localhost", members.getPeerCertificate(true));
+    if (!problem) return;
+    Object.assign(this, { authorized: false, authorizationError: Reflect.get(problem, "code") || problem.message });
+    if (rejectUnauthorized !== false) this.destroy(problem);
   }
 
   override announce(): void {
     super.announce();
     this.emit("secure");
     this.emit("secureConnect");
-  }
-
-  getPeerX509Certificate(): X509Certificate | undefined {
-    const pem = this.#session?.certificate;
-    return pem === undefined ? undefined : new X509Certificate(pem);
-  }
-
-  getPeerCertificate(): object {
-    return this.getPeerX509Certificate()?.toLegacyObject() ?? {};
-  }
-
-  getProtocol(): string | null {
-    return this.#session?.protocol ?? null;
-  }
-
-  isSessionReused(): boolean {
-    return false;
   }
 }
 
@@ -119,8 +117,15 @@ export function checkServerIdentity(name: string, { raw }: { readonly raw: Uint8
   return systemError("ERR_TLS_CERT_ALTNAME_INVALID", `The certificate is not valid for ${name}.`);
 }
 
-export const createServer = unavailable("tls.createServer", "A plugin is a TLS client only.");
-export const rootCertificates: readonly string[] = [];
+export const createServer = unavailable("tls.createServer", AS_CLIENT);
+
+/** Empty, so a list that is built from it would trust less than its author expects. */
+export const rootCertificates: readonly string[] = new Proxy([], {
+  get(list, key) {
+    if (key === "length") reportUnsupported("tls.rootCertificates", "Without the option ca, the node's are trusted.");
+    return Reflect.get(list, key);
+  },
+});
 
 export { createServer as Server };
 export default {

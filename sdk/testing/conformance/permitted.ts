@@ -3,6 +3,7 @@
 
 import { isAgentError } from "../../errors.ts";
 import { findGrant } from "../../grants/matcher.ts";
+import { dnsRequests, ResolvedNames } from "../../grants/names.ts";
 import {
   absolutePath,
   allowedBy,
@@ -13,6 +14,7 @@ import {
   isFreeDirectory,
   pipelineRequests,
   programRequests,
+  tlsRequests,
 } from "../../grants/requests.ts";
 import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
 import type { CapabilityCall } from "./capability-call.ts";
@@ -24,6 +26,7 @@ export function missingPermission(
   request: CapabilityCall,
   permissions: Permissions,
   values: Values,
+  resolved = new ResolvedNames(),
 ): string | undefined {
   let requests: GrantRequest[];
   try {
@@ -34,7 +37,8 @@ export function missingPermission(
     throw error;
   }
   if (requests.length === 0) return undeclared(request, permissions);
-  const missing = requests.find((request) => findGrant(permissions, request, values) === undefined);
+  const allows = (one: GrantRequest): boolean => findGrant(permissions, one, values) !== undefined;
+  const missing = requests.find((one) => !allows(resolved.byName(one, allows)));
   if (missing === undefined) return undefined;
   const what =
     permissions[missing.kind] === undefined
@@ -117,16 +121,20 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
     case "fetch":
     case "http.request": {
       const socketPath = name === "fetch" ? undefined : text(member(second, "socketPath"));
-      if (socketPath !== undefined) return [{ kind: "unix", path: absolutePath(socketPath) }];
+      const forTls = /^https:/i.test(String(first)) ? tlsRequests(Object(member(second, "tls"))) : [];
+      if (socketPath !== undefined) return [{ kind: "unix", path: absolutePath(socketPath) }, ...forTls];
       const serverName = text(member(member(second, "tls"), "serverName"));
-      return httpRequests(
-        String(first),
-        pairs(member(second, "headers")),
-        serverName === undefined ? {} : { serverName },
-      );
+      const tls = serverName === undefined ? {} : { serverName };
+      return [...httpRequests(String(first), pairs(member(second, "headers")), tls), ...forTls];
     }
     case "tcp.connect":
-      return [{ kind: "net", address: String(member(first, "host")), port, protocol: "tcp" }];
+      return [
+        { kind: "net", address: String(member(first, "host")), port, protocol: "tcp" },
+        ...tlsRequests(Object(member(first, "tls"))),
+      ];
+    case "dns.lookup":
+    case "dns.resolve":
+      return dnsRequests(String(first), Object(third).servers);
     case "udp.bind":
       return [{ kind: "net", address: String(member(first, "address")), port, protocol: "udp" }];
     case "udp.resolve":

@@ -2,6 +2,7 @@
 // secrets and unawaited work.
 
 import { AgentError } from "../../errors.ts";
+import { addressesIn, ResolvedNames } from "../../grants/names.ts";
 import type { Permissions } from "../../permissions.ts";
 import type { DollarContext } from "../../standard/zx/command.ts";
 import { createDollar } from "../../standard/zx/dollar.ts";
@@ -75,6 +76,7 @@ export class CallRecorder {
   readonly unawaited: CapabilityCall[] = [];
   readonly #options: RecorderOptions;
   readonly #controller = new AbortController();
+  readonly #resolved = new ResolvedNames();
   #hasReturned = false;
   #afterSignal = 0;
   #sinceSleep = 0;
@@ -176,6 +178,10 @@ export class CallRecorder {
       this.abort("The deadline has passed.");
     }
     this.signal.throwIfAborted();
+    if (request.name.startsWith("dns.")) {
+      const [name, , options] = request.args;
+      for (const address of addressesIn(result, Object(options))) this.#resolved.add(String(name), address);
+    }
     return result;
   }
 
@@ -197,7 +203,7 @@ export class CallRecorder {
   #check(request: CapabilityCall): void {
     const [capability = ""] = request.name.split(".");
     if (UNRESTRICTED.includes(capability)) return;
-    const missing = missingPermission(request, this.#options.permissions, this.#options.values);
+    const missing = missingPermission(request, this.#options.permissions, this.#options.values, this.#resolved);
     if (missing !== undefined) {
       if (!isLibraryRead(request))
         this.#addViolation("declares-what-it-uses", `\`${formatCall(request)}\`: ${missing}`, request);

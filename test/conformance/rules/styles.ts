@@ -39,10 +39,13 @@ export const HTTP_STYLES: Readonly<Record<string, HttpRequest>> = {
   async "global fetch"(ctx, url, { method = "GET", body, timeoutMs } = {}) {
     const signal = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs);
     const context = { ...ctx, shell: ctx.spawn, tcp: { ...ctx.tcp, listen: () => assert.fail("not used") } };
-    return await new Call({ ...context, shell: () => assert.fail("not used") }, true, assert.ifError).run(async () => {
-      const response = await standardFetch(url, { method, body: body ?? null, signal });
-      return { status: response.status, text: await response.text() };
-    });
+    const definition = { isStrict: true, asksForLegacyTls: false };
+    return await new Call({ ...context, shell: () => assert.fail("not used") }, definition, assert.ifError).run(
+      async () => {
+        const response = await standardFetch(url, { method, body: body ?? null, signal });
+        return { status: response.status, text: await response.text() };
+      },
+    );
   },
 };
 

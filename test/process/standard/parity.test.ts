@@ -20,7 +20,15 @@ const PERMISSIONS: Permissions = {
   shell: true,
   read: [`${scratch}/**`, "/", "/proc"],
   write: [`${scratch}/**`],
-  net: ["127.0.0.1:*/tcp", "localhost:*/tcp"],
+  net: [
+    "127.0.0.1:*/tcp",
+    "localhost:*/tcp",
+    "127.0.0.1:*/udp",
+    "localhost:*/udp",
+    "0.0.0.0:0/udp",
+    "*.localhost",
+    "127.0.0.5",
+  ],
   listen: ["127.0.0.1:*/tcp", "[::1]:*/tcp"],
   unix: [`${scratch}/*`],
 };

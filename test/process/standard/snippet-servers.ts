@@ -6,6 +6,8 @@ import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { brotliCompressSync, gzipSync } from "node:zlib";
+import { startNetworkServers } from "./network-servers.ts";
 import { listen } from "./sandboxed.ts";
 import type { World } from "./snippets/snippet.ts";
 
@@ -15,6 +17,7 @@ const HEADERS = ["X-Twice", "1", "x-twice", "2", "ETag", "a", "ETag", "b", "Set-
 
 const SPECIAL_PATHS: Readonly<Record<string, (response: ServerResponse) => unknown>> = {
   "/headers": (response) => response.writeHead(201, "Made", HEADERS).end(),
+  "/brotli": (response) => response.setHeader("content-encoding", "gzip, br").end(brotliCompressSync(gzipSync("text"))),
   "/old": (response) => response.socket?.end("HTTP/1.0 200 OK\r\n\r\n"),
   "/redirect": (response) => response.writeHead(302, { location: "/target" }).end(),
   "/silent": () => undefined,
@@ -62,6 +65,7 @@ export async function startServers(directory: string): Promise<Omit<World, "dire
   await once(createHttpServer(describeRequest).listen(httpSocketPath).unref(), "listening");
 
   return {
+    ...(await startNetworkServers(directory)),
     httpSocketPath,
     httpPort: await listen(createHttpServer(describeRequest)),
     tcpPort: await listen(createServer(greetAndEcho)),

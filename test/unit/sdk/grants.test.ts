@@ -93,3 +93,23 @@ test("a permission for the network grants a URL only if its parameters are set",
   assert.equal(grantsUrl({ net }, { hosts: ["2001:db8::1"] }), true);
   assert.equal(grantsUrl({ net: ["{server}/*"] }, { server: "https://pdu.example" }), true);
 });
+
+test("a DNS query needs its name as the host of a pattern, or alone", () => {
+  const net = ["{host}:53/udp", "https://a.example:8443/b.example", "_x._tcp.*.example", "192.0.2.*:1/tcp"];
+  for (const name of ["2001:DB8:0::1", "A.example.", "_x._tcp.c.example", "192.0.2.7"])
+    assert.equal(missing({ net }, "dns.lookup", name), undefined, name);
+  for (const name of ["b.example", "x.a.example", "c.example", "192.0.2.example"])
+    assert.equal(missing({ net }, "dns.lookup", name), `net: ["${name}"]`);
+
+  const servers = [{ address: "127.0.0.1", port: 53 }];
+  assert.equal(missing({ net }, "dns.resolve", "a.example", "A", { servers }), 'net: ["127.0.0.1:53/udp"]');
+  assert.equal(missing({ net: ["h"] }, "tcp.connect", { host: "h", port: 80 }), 'net: ["h:80/tcp"]');
+  assert.equal(missing({ net: ["h"] }, "fetch", "http://h/"), 'net: ["http://h/"]');
+});
+
+test("legacy TLS needs its own permission, also beside a shell", () => {
+  const [net, tls] = [["h:443/tcp"], { minVersion: "TLSv1" }];
+  assert.equal(missing({ net, shell: true }, "tcp.connect", { host: "h", port: 443, tls }), "legacyTls: true");
+  assert.equal(missing({ net }, "fetch", "https://h/", { tls }), "legacyTls: true");
+  assert.equal(missing({ net, legacyTls: true }, "fetch", "https://h/", { tls }), undefined);
+});

@@ -33,6 +33,7 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   attributes: "read and set node attributes",
   processes: "see and kill processes with",
   shell: "run shell scripts: it can run anything",
+  legacyTls: "use obsolete TLS, which an eavesdropper may break",
   promotionScore: "say how well this node is suited for promotion",
   cluster: "see the nodes, and where the service runs",
   record: "keep a record in the cluster's configuration",
@@ -104,7 +105,8 @@ function facts(
 
 function permissionRow(kind: string, pattern: string, mark: Span): Span[] {
   const meaning = (Object.hasOwn(PERMISSION_MEANINGS, kind) ? PERMISSION_MEANINGS[kind] : undefined) ?? "";
-  const remark = canRunAnything(kind, pattern) ? span("can run anything", "warn") : span(meaning, "dim");
+  const tone = kind === "legacyTls" ? "warn" : "dim";
+  const remark = canRunAnything(kind, pattern) ? span("can run anything", "warn") : span(meaning, tone);
   return [mark, span(kind), span(isFlag(kind) ? "" : pattern), remark];
 }
 

@@ -21,6 +21,7 @@ const PERMISSIONS: ReadonlyMap<string, string> = new Map([
   ["group", "Starts daemons with these groups"],
   ["limits", "Sets these resource limits"],
   ["net", "Connects to"],
+  ["legacyTls", "Uses obsolete TLS for old devices"],
   ["listen", "Listens on"],
   ["unix", "Connects to Unix sockets"],
   ["read", "Reads files"],

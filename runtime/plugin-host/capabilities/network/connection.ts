@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 import { AgentError, type Connection, type Endpoint, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
 import type { CallScope } from "../call-scope.ts";
+import type { Grants } from "../grants.ts";
 import { StreamReader } from "../stream-reader.ts";
 import { endStream, writeTo } from "../stream-writer.ts";
 import { networkFailure } from "./network-failure.ts";
@@ -23,6 +24,7 @@ export interface Peer {
 /** It counts against the limit from its construction, which throws at the limit. */
 export class HostConnection {
   readonly #peer: Peer;
+  readonly #grants: Grants;
   readonly #scope: CallScope;
   readonly #reader = new StreamReader();
   readonly #closing = new AbortController();
@@ -34,8 +36,9 @@ export class HostConnection {
   /** Settles with the handshake. Writes wait for it, so that nothing is sent to a server that has not been verified. */
   #handshake: Promise<unknown> | undefined;
 
-  constructor(scope: CallScope, kind: "connections" | "accepted", peer: Peer) {
+  constructor(grants: Grants, scope: CallScope, kind: "connections" | "accepted", peer: Peer) {
     this.#peer = peer;
+    this.#grants = grants;
     this.#scope = scope;
     this.#release = scope.add(kind, (reason) => this.#close(reason));
   }
@@ -127,7 +130,7 @@ export class HostConnection {
           systemCode: "EPROTO",
         });
       this.#detach();
-      const socket = await handshake(plain, host, options, this.#closing.signal);
+      const socket = await handshake(this.#grants, plain, host, options, this.#closing.signal);
       this.#use(socket);
       return tlsSession(socket, options);
     } catch (error) {

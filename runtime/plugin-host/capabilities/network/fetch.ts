@@ -10,7 +10,7 @@ import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
 import { grantsForUrl, resolveGranted } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
-import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
+import { legacyFailure, pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
 /** Where the plugin gives no `timeoutMs`. The operation's own timeout usually ends a request first. */
@@ -60,13 +60,13 @@ function createAgent(
       (error: Error) => done(error, ""),
     );
   };
-  const connect = buildConnector({ ...tlsConnection(tls), lookup });
+  const connect = buildConnector({ ...(url.protocol === "https:" && tlsConnection(grants, tls)), lookup });
   return new Agent({
     ...AGENT_OPTIONS,
     connect(options, done) {
       connect({ ...options, ...given({ servername: serverNameIndication(tls?.serverName) }) }, (...[error, socket]) => {
         if (!(socket instanceof Socket)) {
-          done(error ?? new Error("no connection"), null);
+          done(legacyFailure(url.host, error, tls) ?? error ?? new Error("no connection"), null);
           return;
         }
         const failure = socket instanceof TLSSocket ? pinFailure(socket, tls, url.host) : undefined;

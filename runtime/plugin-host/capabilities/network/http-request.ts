@@ -5,6 +5,7 @@
 
 import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
 import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import { httpRequests, httpUrl } from "../../../../sdk/grants/requests.ts";
 import {
   AgentError,
@@ -12,6 +13,7 @@ import {
   type HttpDetails,
   type HttpRequestOptions,
   type HttpResponse,
+  type TlsOptions,
 } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { CallScope } from "../call-scope.ts";
@@ -20,6 +22,7 @@ import { StreamReader } from "../stream-reader.ts";
 import { grantsForUrl } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { dialTcp, dialUnix, handshake } from "./sockets.ts";
+import { tlsSession } from "./tls.ts";
 
 const MAXIMUM_HEADER_BYTES = 64 * 1024;
 /** Fields about the connection and the framing. */
@@ -62,7 +65,7 @@ async function connectTo(
   const socket = await (socketPath === undefined
     ? dialTcp(grantsForUrl(grants, url), { host: url.hostname, port, ...given({ localAddress, family }) }, signal)
     : dialUnix(grants, socketPath, signal));
-  return isSecure ? await handshake(socket, url.hostname, { ...tls, alpn: ["http/1.1"] }, signal) : socket;
+  return isSecure ? await handshake(grants, socket, url.hostname, { ...tls, alpn: ["http/1.1"] }, signal) : socket;
 }
 
 async function sendBody(
@@ -97,19 +100,20 @@ function headerPairs({ rawHeaders }: IncomingMessage): HeaderPairs {
   );
 }
 
-function detailsOf({ httpVersion, rawHeaders, socket }: IncomingMessage): HttpDetails {
+function detailsOf({ httpVersion, rawHeaders, socket }: IncomingMessage, tls: TlsOptions): HttpDetails {
   const endpoint = (address?: string, port?: number) => (address && port ? { address, port } : undefined);
   return {
     version: httpVersion,
     headerNames: rawHeaders.filter((_, at) => at % 2 === 0),
     local: endpoint(socket.localAddress, socket.localPort),
     remote: endpoint(socket.remoteAddress, socket.remotePort),
+    tls: socket instanceof TLSSocket ? tlsSession(socket, tls) : undefined,
   };
 }
 
-function responseHead(response: IncomingMessage): Omit<HttpResponse, "read" | "close"> {
+function responseHead(response: IncomingMessage, tls: TlsOptions = {}): Omit<HttpResponse, "read" | "close"> {
   const { statusCode: status = 0, statusMessage: statusText = "" } = response;
-  return { status, statusText, headers: headerPairs(response), details: detailsOf(response) };
+  return { status, statusText, headers: headerPairs(response), details: detailsOf(response, tls) };
 }
 
 function exchange(
@@ -147,7 +151,7 @@ function exchange(
       incoming = response;
       reader.attach(response, (error) => networkFailure(peer, error, "broke off its response"));
       response.once("close", disconnect);
-      resolve({ ...responseHead(response), read: reader.read, close: async () => abort() });
+      resolve({ ...responseHead(response, options.tls), read: reader.read, close: async () => abort() });
     };
     const fail = (error: unknown): void => {
       if (!closing.signal.aborted) abort(networkFailure(peer, error));

@@ -63,16 +63,36 @@ async function isCovered(name: string, address: string, grants: Grants, resolver
   return grants.isParameterHost(name) || !(await resolver.isOwnAddress(plain));
 }
 
-async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
+/** The addresses of a granted name that need no grant of their own. */
+export async function coveredAddresses(
+  name: string,
+  addresses: readonly string[],
+  grants: Grants,
+  resolver = SYSTEM_RESOLVER,
+): Promise<readonly string[]> {
+  const coverage = await Promise.all(addresses.map((one) => isCovered(normalizeHost(name), one, grants, resolver)));
+  return addresses.filter((_, index) => coverage[index]);
+}
+
+export function checkHostName(name: string): void {
   if (!HOST_NAME.test(name))
     throw new AgentError("generic", `${JSON.stringify(name)} is not a host name.`, { systemCode: "ENOTFOUND" });
+}
+
+export function unresolved(name: string, cause: unknown): AgentError {
+  const code = systemCode(cause);
+  return new AgentError("generic", `The name ${name} cannot be resolved (${code}).`, {
+    cause,
+    systemCode: code || undefined,
+  });
+}
+
+async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
+  checkHostName(name);
   try {
     return await resolver.lookup(name);
   } catch (error) {
-    throw new AgentError("generic", `The name ${name} cannot be resolved (${systemCode(error)}).`, {
-      cause: error,
-      systemCode: systemCode(error) || undefined,
-    });
+    throw unresolved(name, error);
   }
 }
 
@@ -90,8 +110,7 @@ export async function resolveGranted(
 
   const found = await addressesOf(bare, resolver);
   const request = (address: string): GrantRequest => ({ kind: "net", address, port, protocol });
-  const coverage = await Promise.all(found.map((address) => isCovered(normalizeHost(bare), address, grants, resolver)));
-  const covered = found.filter((_, index) => coverage[index]);
+  const covered = await coveredAddresses(bare, found, grants, resolver);
   const granted = found.filter((address) => !covered.includes(address) && grants.allows(request(address)));
   const usable = found.filter((address) => covered.includes(address) || granted.includes(address));
 
@@ -103,7 +122,7 @@ export async function resolveGranted(
 /** The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that address. */
 export function grantsForUrl(grants: Grants, url: URL): Grants {
   const asUrl = (request: GrantRequest): GrantRequest => {
-    if (request.kind !== "net" || "url" in request) return request;
+    if (request.kind !== "net" || !("address" in request)) return request;
     const [address = ""] = request.address.split("%");
     const direct = new URL(url);
     direct.hostname = isIP(address) === 6 ? `[${address}]` : address;

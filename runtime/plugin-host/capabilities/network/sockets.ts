@@ -10,7 +10,7 @@ import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/pa
 import type { Grants, PathGrants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
 import { isReservedSocket } from "./reserved-sockets.ts";
-import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
+import { legacyFailure, pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 /** Waits for an event of a new socket, and destroys the socket if that fails. */
 async function established(socket: Socket, event: string, signal: AbortSignal): Promise<void> {
@@ -69,13 +69,19 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
 }
 
 /** The client's TLS handshake on an open socket, which is destroyed if it fails. `host`: what the certificate must name. */
-export async function handshake(plain: Socket, host: string, tls: TlsOptions, signal: AbortSignal): Promise<TLSSocket> {
+export async function handshake(
+  grants: Grants,
+  plain: Socket,
+  host: string,
+  tls: TlsOptions,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   try {
     const bare = host.replace(/^\[|\]$/g, "");
     const socket = connectTls({
       socket: plain,
       host: bare,
-      ...tlsConnection(tls),
+      ...tlsConnection(grants, tls),
       ...given({ servername: serverNameIndication(tls.serverName ?? bare), ALPNProtocols: tls.alpn && [...tls.alpn] }),
     });
     socket.once("close", () => plain.destroy());
@@ -86,6 +92,6 @@ export async function handshake(plain: Socket, host: string, tls: TlsOptions, si
     throw failure;
   } catch (error) {
     plain.destroy();
-    throw error;
+    throw legacyFailure(host, error, tls) ?? error;
   }
 }

@@ -21,23 +21,23 @@ async function localAddress(grants: Grants, { address: written, port }: Endpoint
 }
 
 /** Undefined at the limit, which has been reported. The peer is disconnected. */
-function admit(scope: CallScope, socket: Socket): Connection | undefined {
+function admit(grants: Grants, scope: CallScope, socket: Socket): Connection | undefined {
   const host = socket.remoteAddress ?? "";
   socket.on("error", () => undefined);
   try {
-    return new HostConnection(scope, "accepted", { name: `${host}:${socket.remotePort}`, host }).adopt(socket);
+    return new HostConnection(grants, scope, "accepted", { name: `${host}:${socket.remotePort}`, host }).adopt(socket);
   } catch {
     socket.destroy();
     return undefined;
   }
 }
 
-async function listen(scope: CallScope, host: string, port: number): Promise<Listener> {
+async function listen(grants: Grants, scope: CallScope, host: string, port: number): Promise<Listener> {
   const backlog = new Set<Connection>();
   const waiting: ((connection: Connection | undefined) => void)[] = [];
   let isClosed = false;
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-    const connection = admit(scope, socket);
+    const connection = admit(grants, scope, socket);
     if (connection === undefined) return;
     const accept = waiting.shift();
     if (accept !== undefined) return accept(connection);
@@ -82,13 +82,13 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
     async connect(peer) {
       const { host, port, tls, timeoutMs } = peer;
       grants.check({ kind: "net", address: host, port, protocol: "tcp" });
-      const connection = new HostConnection(scope, "connections", { name: `${host}:${port}`, host });
+      const connection = new HostConnection(grants, scope, "connections", { name: `${host}:${port}`, host });
       return await connection.open((signal) => dialTcp(grants, peer, signal), tls, timeoutMs);
     },
     async listen({ address, port }) {
       grants.check({ kind: "listen", address, port });
       try {
-        return await listen(scope, await localAddress(grants, { address, port }), port);
+        return await listen(grants, scope, await localAddress(grants, { address, port }), port);
       } catch (error) {
         scope.lifetime.throwIfOver();
         throw networkFailure(`${address}:${port}`, error, "cannot be listened on");
@@ -100,7 +100,7 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
 export function grantedUnix(grants: PathGrants, scope: CallScope): UnixClient {
   return {
     async connect(path) {
-      const connection = new HostConnection(scope, "connections", { name: path, host: "localhost" });
+      const connection = new HostConnection(grants, scope, "connections", { name: path, host: "localhost" });
       return await connection.open((signal) => dialUnix(grants, path, signal));
     },
   };

@@ -104,6 +104,7 @@ export function guestContext(
     fetch: callHost("fetch"),
     udp: udpOf(callHost, link, call),
     ...socketsOf(callHost),
+    dns: { lookup: callHost("dns.lookup"), resolve: callHost("dns.resolve") },
     http: httpOf(callHost),
     fs: filesOf(callHost),
     cluster: { nodes: callHost("cluster.nodes"), instances: callHost("cluster.instances") },

@@ -1,7 +1,21 @@
 // The form of the snippets that parity.test.ts runs in Node.js and in the sandbox. This directory is copied into a plugin, so it imports nothing outside.
 
+/** The servers of ../network-servers.ts, on 127.0.0.1. */
+export interface NetworkWorld {
+  /** HTTPS, which describes each session in JSON. `ca` has signed its certificate. */
+  readonly tlsPort: number;
+  /** The same without TLS 1.3. */
+  readonly tls12Port: number;
+  readonly ca: string;
+  /** The passphrase of `encryptedKey` is `open`. */
+  readonly client: { readonly cert: string; readonly key: string; readonly encryptedKey: string };
+  /** Echoes. */
+  readonly udpPort: number;
+  readonly dnsPort: number;
+}
+
 /** What a snippet may use. The servers are those of ../snippet-servers.ts, on 127.0.0.1. */
-export interface World {
+export interface World extends NetworkWorld {
   /** Empty, and the same path in both runs. */
   readonly directory: string;
   /** Describes each request in JSON. Some paths do something else. */
