@@ -201,6 +201,10 @@ test("what lacks its secret after a restore starts when it is set, and can be st
   for (const words of ["word kiwi-0", "word=kiwi-0", "../word"])
     assert.equal((await run(node, `secret set ${words}`, { stdin: "x" })).error?.code, "usage");
 
+  // A reference is no invalid number.
+  const typed = "resource create probe ping --param hosts=127.0.0.1 --param multiplier=secret:cluster:word --plan";
+  assert.equal((await run(node, typed)).error, undefined);
+
   // The service and the alert program print the value that they refuse.
   accept("none");
   const alerts = `<alerts><alert id="mail" path="${at("alerts/login")}">${withWord("mail")}</alert></alerts>`;

@@ -125,7 +125,7 @@ const FORMATS: Readonly<Record<string, string>> = {
   integer: "A whole number.",
   number: "A number.",
   duration: "A duration, such as 20s or 5min.",
-  secret: "The secret, or secret:file:/PATH to read it from a file on each node.",
+  secret: "The secret, or a reference: secret:cluster:NAME, or secret:file:/PATH on each node.",
   array: "A JSON array.",
   object: "A JSON object.",
 };

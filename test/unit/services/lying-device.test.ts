@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SECRET_REQUEST } from "../../../runtime/model/records/cluster-secrets.ts";
 import { FORCED_STOP_MS } from "../../../runtime/services/fence-reaction.ts";
 import { ALIVE_AFTER_MS, Cluster } from "./cluster.ts";
 
@@ -63,6 +64,10 @@ test("a device that has lied is not used again until a cleanup", () => {
   cluster.run(2_000);
   assert.match(JSON.stringify(cluster.answers.get("f1")), /bar said that n2 is off/);
   cluster.devices.set("bar", "works");
+  // The cleanup after a secret has arrived is no operator's.
+  const id = `${SECRET_REQUEST}1`;
+  cluster.input(3, { type: "request", request: { id, request: "cleanup", resource: "bar", who: "n3" } });
+  cluster.run(50);
   fence(cluster, "f2");
   cluster.run(2_000);
   assert.match(JSON.stringify(cluster.answers.get("f2")), /systole resource cleanup bar/);

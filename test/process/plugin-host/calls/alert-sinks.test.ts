@@ -48,6 +48,7 @@ let host: PluginHost;
 let server: Server;
 let url = "";
 let nextId = 0;
+let secret = "";
 
 before(async () => {
   chmodSync(directory, 0o755);
@@ -77,6 +78,7 @@ before(async () => {
     sandbox: { requireSandbox: true },
     alertFolders: [programs, join(directory, "missing")],
     version: "1.2.3",
+    readSecret: async () => ({ secret }),
     log: () => undefined,
     onEvent: (event) => events.push(event),
     onAttribute: () => undefined,
@@ -113,6 +115,14 @@ test("a transient failure is an error, a permanent one is a refusal, and secrets
   assert.deepEqual(await wicked("refuse"), { outcome: "refused", reason: "never" });
   assert.deepEqual(await wicked("later"), { outcome: "error", reason: "busy, ******", retryAfterMs: 5000 });
   assert.deepEqual(await wicked("gone"), { outcome: "gone", reason: "moved" });
+});
+
+test("a sink gets the current value of a secret in each call", async () => {
+  secret = "nothing";
+  assert.equal((await wicked("secret:cluster:does")).outcome, "done");
+
+  secret = "gone";
+  assert.equal((await wicked("secret:cluster:does")).outcome, "gone");
 });
 
 test("a hung sink times out and is named, and the next call works; a looping one loses only its process", async () => {
