@@ -134,7 +134,7 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
   accept("kiwi-2");
   await monitored();
   assert.deepEqual(
-    cluster.watch.events.slice(since).filter(({ resource }) => resource === "db"),
+    cluster.watch.events.slice(since).filter(({ code }) => code === "stop" || code === "monitor-failed"),
     [],
   );
 
