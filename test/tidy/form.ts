@@ -82,11 +82,12 @@ test("no export is reassigned: the launcher copies the exports of each chunk", (
 });
 
 test("every export is used", () => {
-  // The launcher and the build load these by name.
+  // The launcher, the build and the kit's generated module load these by name.
   const imported = new Set([
     "runtime/cli/main.ts#finished",
     "runtime/pacemaker-tools/main.ts#finished",
     "runtime/plugin-host/catalogue/bundled.ts#writeSummary",
+    "runtime/plugin-host/kit/scope/mod.ts#createScope",
   ]);
   for (const source of [...sources, ...tests]) {
     const names = /(?:import|export)\s+(?:type\s+)?\{([^}]*)\}\s*from\s*["']([^"']+)["']/g;
