@@ -9,12 +9,14 @@ import { layer, sources, target, tests } from "./sources.ts";
 const MAX_FUNCTION_LINES = 70;
 const MAX_FILE_LINES = 500;
 const MAX_DIRECTORY_FILES = 30;
+/** Generated, with an entry for each parameter of each bundled plugin. */
+const UNLIMITED_FILE = "runtime/config/known.ts";
 
 test("functions and files stay within their line limits", () => {
   const long: string[] = [];
   for (const source of sources) {
     const lines = source.text.split("\n").length - 1;
-    if (lines > MAX_FILE_LINES) long.push(`${source.path}: ${lines} lines`);
+    if (lines > MAX_FILE_LINES && source.path !== UNLIMITED_FILE) long.push(`${source.path}: ${lines} lines`);
     const linesOf = ({ start, end }: Span): number => source.text.slice(start, end).split("\n").length;
     const literals: Span[] = [];
     new Visitor({ ObjectExpression: (node) => void literals.push(node) }).visit(source.program);
