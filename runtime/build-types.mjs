@@ -40,6 +40,7 @@ function compile(compiler, root, options) {
 const TESTING = [
   "mod",
   "cluster",
+  "real-service",
   "types",
   ...["bmc", "http-switch", "outlets", "pdu", "redfish", "serve"].map((name) => `devices/${name}`),
 ];

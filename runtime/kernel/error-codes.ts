@@ -234,6 +234,8 @@ export const ERROR_CODES = {
   "plugin-manifest": ["data", "The plugin's definition is invalid."],
   "plugin-parameters": ["data", "The plugin's parameters are invalid."],
   "plugin-sandbox": ["data", "The sandbox is not available."],
+  "isolation-failed": ["system", "`conform --real` cannot isolate the service from this machine, so nothing was run."],
+  "conform-failed": ["failed", "The setup of `conform --real` has failed, or its checks have ended early."],
   "plugin-excess": ["data", "The plugin exceeded a rate limit."],
   "plugin-writable": ["data", "Other users can modify the plugin's files."],
   "plugin-trust": ["data", "The plugin needs full trust, which was not granted."],

@@ -1,6 +1,9 @@
-// Formats suggested commands with shell quoting, so that they can be pasted.
+// Formats commands with shell quoting, so that they can be pasted.
+
+export function shellWords(...words: readonly string[]): string {
+  return words.map((word) => (/^[\w.:=@/+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+}
 
 export function commandLine(...args: readonly string[]): string {
-  const quoted = args.map((arg) => (/^[\w.:=@/+-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`));
-  return ["systole", ...quoted].join(" ");
+  return shellWords("systole", ...args);
 }

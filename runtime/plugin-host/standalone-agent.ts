@@ -8,13 +8,15 @@ import type { AgentCall, AgentOutcome } from "../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
+import type { AgentSource } from "./calls/plugin-agents.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
 import type { CapabilityCall } from "./capabilities/call-trace.ts";
+import type { HostContext } from "./capabilities/context.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
 import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
-import { openPluginPool } from "./sandbox/plugin-pool.ts";
+import { openPluginPool, type RunningPlugin } from "./sandbox/plugin-pool.ts";
 import type { PreflightCall } from "./types.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
@@ -27,6 +29,8 @@ export interface StandaloneAgentOptions extends Omit<InstanceDepsOptions, "audit
   readonly onReport: NonNullable<InstanceDeps["onReport"]>;
   /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
   readonly debugging?: Debugging;
+  /** Replaces the capabilities of each call, to inject faults. */
+  readonly interpose?: (context: HostContext) => HostContext;
 }
 
 export interface StandaloneAgent {
@@ -39,6 +43,14 @@ export interface StandaloneAgent {
   preflight(call: PreflightCall): Promise<PreflightResult>;
   /** Terminates the agent's process. Its services keep running. */
   close(): Promise<void>;
+}
+
+function sourceOf(running: RunningPlugin, interpose: StandaloneAgentOptions["interpose"]): AgentSource {
+  if (interpose === undefined) return { load: async () => running };
+
+  const call: RunningPlugin["pluginProcess"]["call"] = (path, args, contextAt, { lifetime, contextOf }) =>
+    running.pluginProcess.call(path, args, contextAt, { lifetime, contextOf: (one) => interpose(contextOf(one)) });
+  return { load: async () => ({ manifest: running.manifest, pluginProcess: { call } }) };
 }
 
 /** Rejects with PluginError. */
@@ -63,7 +75,7 @@ export async function openStandaloneAgent(
     daemons.close();
     throw error;
   });
-  const plugins = { load: async () => running };
+  const plugins = sourceOf(running, options.interpose);
   const traced = { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport };
   const agents = new AgentCalls(plugins, traced);
   const calls = createCalls((_, text) =>

@@ -17,6 +17,7 @@ export {
   serveTcp,
   serveUdp,
 } from "./devices/serve.ts";
+export { conformRealService, type RealServiceReport, type RealServiceSetup, testRealService } from "./real-service.ts";
 export type {
   ClusterArbiter,
   ClusterSetup,

@@ -22,22 +22,26 @@ export type MountId = number;
 /** No real mount has this id. */
 const PROCESS_MEMORY_ID: MountId = -1;
 
-interface Mount {
+export interface Mount {
   readonly id: MountId;
   readonly device: string;
   readonly point: string;
   readonly type: string;
+  readonly source: string;
+  /** Of the mount, not of its file system: `ro`, `nodev`. */
+  readonly options: readonly string[];
 }
 
 function parseMounts(table: string): Mount[] {
   return table.split("\n").flatMap((line) => {
     const fields = line.split(" ");
-    const [id, , device, , escaped] = fields;
+    const [id, , device, , escaped, options = ""] = fields;
     if (device === undefined || escaped === undefined) return [];
 
     const bytes = escaped.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
     const point = Buffer.from(bytes, "latin1").toString();
-    return [{ id: Number(id), device, point, type: fields[fields.indexOf("-") + 1] ?? "" }];
+    const [type = "", source = ""] = fields.slice(fields.indexOf("-") + 1);
+    return [{ id: Number(id), device, point, type, source, options: options.split(",") }];
   });
 }
 
@@ -68,8 +72,12 @@ function nearestReal(path: string): string {
 
 const ownTable = (): string => procText("self/mountinfo") ?? "";
 
+export function mountTable(): Mount[] {
+  return parseMounts(ownTable());
+}
+
 export function mountPoints(): ReadonlySet<string> {
-  return new Set(parseMounts(ownTable()).map(({ point }) => point));
+  return new Set(mountTable().map(({ point }) => point));
 }
 
 export class Mounts {

@@ -15,23 +15,8 @@ import { releaseFile } from "../../../plugin-host/release.ts";
 import { CommandExit } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import type { TrustFlags } from "../plugin/file.ts";
+import { Verdict } from "./verdict.ts";
 
-const Rule = { rule: Type.String() };
-const Verdict = Type.Union([
-  Type.Object({ ...Rule, is: Type.Literal("kept") }),
-  Type.Object({ ...Rule, is: Type.Literal("unchecked"), because: Type.String() }),
-  Type.Object({
-    ...Rule,
-    is: Type.Literal("broken"),
-    finding: Type.Object({
-      ...Rule,
-      law: Type.String(),
-      why: Type.String(),
-      seen: Type.String(),
-      at: Type.Optional(Type.String()),
-    }),
-  }),
-]);
 const Report = Type.Object({
   plugin: Type.String(),
   verdicts: Type.Array(Verdict),

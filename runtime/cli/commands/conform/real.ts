@@ -1,0 +1,80 @@
+// Implements `systole conform --real`: reads its flags, and prints the verdicts.
+
+import { formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
+import { given } from "../../../kernel/objects.ts";
+import { didYouMean } from "../../../model/nearest.ts";
+import { EXIT, SystoleError } from "../../../os/errors.ts";
+import { CommandExit } from "../../failure.ts";
+import type { CliIo } from "../../io.ts";
+import type { RealReport } from "../../real-service/messages.ts";
+import { checkRealService } from "../../real-service/run.ts";
+import { CHECKS } from "../../real-service/verdicts.ts";
+import { sourceOfPlugin, type TrustFlags } from "../plugin/file.ts";
+
+export interface RealFlags extends TrustFlags {
+  readonly json?: true;
+  readonly params?: readonly string[];
+  /** True: with the same parameters. */
+  readonly sibling?: readonly string[] | true;
+  readonly setup?: string;
+  readonly rule?: string[];
+  readonly skip?: string[];
+}
+
+function readParameters(words: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    words.map((word) => {
+      const at = word.indexOf("=");
+      if (at < 1) throw new SystoleError("usage", `Write parameters as NAME=VALUE, not ${word}.`);
+      return [word.slice(0, at), word.slice(at + 1)];
+    }),
+  );
+}
+
+function checkRuleNames(names: readonly string[]): void {
+  const known = Object.keys(CHECKS);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  const hint = didYouMean(unknown, known) || ` It has ${known.join(", ")}.`;
+  throw new SystoleError("usage", `--real has no rule ${unknown}.${hint}`);
+}
+
+function formatReport({ plugin, verdicts, needs }: RealReport): string {
+  const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [formatFinding(verdict.finding)] : []));
+  const kept = verdicts.flatMap(({ is, rule }) => (is === "kept" ? [rule] : []));
+
+  const byReason = new Map<string, string[]>();
+  for (const verdict of verdicts)
+    if (verdict.is === "unchecked")
+      byReason.set(verdict.because, [...(byReason.get(verdict.because) ?? []), verdict.rule]);
+  const unchecked = [...byReason].map(([because, rules]) => `  ${rules.join(", ")}: ${because}`);
+
+  const counts = `${kept.length} kept, ${findings.length} violated, ${verdicts.length - kept.length - findings.length} not checked`;
+  return [
+    ...(kept.length === 0 ? [] : [`Kept: ${kept.join(", ")}`]),
+    ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked].join("\n")]),
+    ...findings,
+    `${plugin}: ${counts}.${needs === undefined ? "" : ` Its service cannot start here without ${needs}.`}`,
+  ].join("\n\n");
+}
+
+/** Sets the exit code to 1 if a rule is violated, or if the service needs a real machine. */
+export async function conformReal(io: CliIo, flags: RealFlags, spec: string): Promise<void> {
+  const { json, rule: rules, skip: skipped = [], setup } = flags;
+  checkRuleNames([...(rules ?? []), ...skipped]);
+  const parameters = readParameters(flags.params ?? []);
+  const sibling = flags.sibling === true ? {} : flags.sibling && readParameters(flags.sibling);
+  const { source } = await sourceOfPlugin("resource-agent", spec, flags);
+
+  const showProgress = (rule: string): void => {
+    if (io.outIsTerminal && !json) io.err(`Checking ${rule}\n`);
+  };
+  const report = await checkRealService(
+    { source, parameters, skipped, ...given({ sibling, setup, rules }) },
+    showProgress,
+  );
+
+  const ok = report.needs === undefined && report.verdicts.every(({ is }) => is !== "broken");
+  io.out(`${json ? JSON.stringify({ ok, reports: [report] }) : formatReport(report)}\n`);
+  if (!ok) throw new CommandExit(EXIT.failed);
+}

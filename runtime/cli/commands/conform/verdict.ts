@@ -1,0 +1,21 @@
+// The schema of a verdict, as the processes that check a plugin send it.
+
+import Type, { type Static } from "typebox";
+
+const Rule = { rule: Type.String() };
+export const Verdict = Type.Union([
+  Type.Object({ ...Rule, is: Type.Literal("kept") }),
+  Type.Object({ ...Rule, is: Type.Literal("unchecked"), because: Type.String() }),
+  Type.Object({
+    ...Rule,
+    is: Type.Literal("broken"),
+    finding: Type.Object({
+      ...Rule,
+      law: Type.String(),
+      why: Type.String(),
+      seen: Type.String(),
+      at: Type.Optional(Type.String()),
+    }),
+  }),
+]);
+export type Verdict = Static<typeof Verdict>;

@@ -1,0 +1,76 @@
+// Checks that remove the files of the service: those that its parameters name, and those that the agent has used or passed to a program.
+
+import { lstatSync, renameSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
+import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
+import { plainText } from "../../../model/one-line.ts";
+import { type Bench, type Checks, violation } from "../bench.ts";
+import { formatParts } from "../service.ts";
+
+/** Every machine has these. */
+const SYSTEM_FILES = /^\/(proc|sys|dev|usr|bin|sbin|lib\w*)(\/|$)|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname)$/;
+const ASIDE = ".removed-by-conform";
+
+function candidates({ agent, resource }: Bench): string[] {
+  const words = [...Object.values(resource.values).flat().map(String), ...agent.words];
+  const paths = words.flatMap((word) => /^(?:[\w-]+=)?(\/.*)$/.exec(word)?.[1] ?? []).map((path) => resolve(path));
+  return [...new Set(paths)].filter((path) => !SYSTEM_FILES.test(path)).sort();
+}
+
+/** Programs and sockets stay: they may be the agent's only way to an engine. So does what cannot be renamed, such as a mount point. */
+function moveAside(path: string): boolean {
+  try {
+    const facts = lstatSync(path);
+    if (!facts.isDirectory() && !(facts.isFile() && (facts.mode & 0o111) === 0)) return false;
+    renameSync(path, path + ASIDE);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function withoutFiles(bench: Bench, work: (when: string) => Promise<void>): Promise<void> {
+  const removed = candidates(bench).filter(moveAside);
+  if (removed.length === 0) throw new NotChecked("the agent names no file that can be removed");
+
+  try {
+    await work(plainText(`without ${removed.join(", ")}`));
+  } finally {
+    for (const path of removed.toReversed()) {
+      rmSync(path, { recursive: true, force: true });
+      renameSync(path + ASIDE, path);
+    }
+  }
+}
+
+export const FILE_CHECKS: Checks = {
+  "probes-without-software": {
+    async run(bench) {
+      // The files are known only once the agent has used them.
+      if (!bench.hasStarted) await bench.ensureRunning();
+      await bench.ensureStopped();
+
+      await withoutFiles(bench, async (when) => {
+        const { state, text } = await bench.resource.probe();
+        if (state !== "stopped" && state !== "refused") throw violation("probes-without-software", when, text);
+      });
+    },
+  },
+
+  "stop-needs-no-file": {
+    async run(bench) {
+      // An ordinary stop shows which files it reads.
+      await bench.parts();
+      await bench.ensureStopped();
+      await bench.ensureServing();
+
+      await withoutFiles(bench, async (when) => {
+        const { state, text } = await bench.resource.monitor();
+        const left = state === "stopped" ? await bench.service.lasting() : [];
+        if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);
+
+        await bench.stop("stop-needs-no-file", when);
+      });
+    },
+  },
+};

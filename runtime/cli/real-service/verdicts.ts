@@ -1,0 +1,138 @@
+// Runs the checks one after the other on the same service, and gives each rule its verdict. A rule is kept only if its check has run to its end.
+
+import { existsSync } from "node:fs";
+import { basename } from "node:path";
+import { NotChecked, type Rule, Violation } from "../../../sdk/testing/conformance/finding.ts";
+import { given } from "../../kernel/objects.ts";
+import type { Verdict } from "../commands/conform/verdict.ts";
+import type { Bench, Check } from "./bench.ts";
+import { CRASH_CHECKS } from "./checks/crashes.ts";
+import { FILE_CHECKS } from "./checks/files.ts";
+import { HANG_CHECKS, SLOWNESS_CHECKS } from "./checks/freezes.ts";
+import { LIFE_CYCLE_CHECKS } from "./checks/life-cycle.ts";
+import { PROMOTION_CHECKS } from "./checks/promotion.ts";
+import { REPLY_CHECKS } from "./checks/replies.ts";
+import { SIBLING_CHECKS } from "./checks/siblings.ts";
+import type { RealReport, Request } from "./messages.ts";
+import { RULES, type RuleName } from "./rules.ts";
+
+/** It judges the calls of all other checks, so it comes last. A denial is reported even if it has caused another violation. */
+const PERMISSIONS: RuleName = "declares-what-it-uses";
+
+/** The checks that kill come last: an agent may rightly refuse to promote a copy that has crashed. */
+export const CHECKS: Readonly<Record<string, Check>> = {
+  ...LIFE_CYCLE_CHECKS,
+  ...REPLY_CHECKS,
+  ...SIBLING_CHECKS,
+  ...SLOWNESS_CHECKS,
+  ...PROMOTION_CHECKS,
+  ...FILE_CHECKS,
+  ...HANG_CHECKS,
+  ...CRASH_CHECKS,
+  migrates: {
+    needs: "migration.to",
+    run: () => Promise.reject(new NotChecked(onRealMachine("a second node"))),
+  },
+  [PERMISSIONS]: {
+    async run(bench) {
+      const { denials } = bench.agent;
+      if (denials.length === 0 && !bench.hasStarted) await bench.ensureRunning();
+      if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
+    },
+  },
+};
+
+/** The other checks rely on these. */
+const BASIC_RULES: readonly RuleName[] = [
+  "start-works",
+  "starts-unpromoted",
+  "stop-leaves-nothing",
+  "starts-after-stop",
+  "stays-stopped",
+];
+
+function onRealMachine(need: string): string {
+  return `needs a real machine: ${need}`;
+}
+
+/** What the isolation lacks, if that explains why the service has never started. */
+function unmetNeed({ agent, resource }: Bench, seen: string): string | undefined {
+  const values = Object.values(resource.values).flat().map(String);
+  const device = values.find((value) => /^(\/dev\/|(PART)?(UUID|LABEL)=)/.test(value) && !existsSync(value));
+
+  if ([...agent.words].some((word) => basename(word) === "systemctl")) return "systemd";
+  if (device !== undefined) return `the device ${device}`;
+  if (/loop device/.test(seen)) return "a loop device";
+  return /does not run as root/.test(seen) ? "root" : undefined;
+}
+
+class Verdicts {
+  readonly byRule = new Map<string, Verdict>();
+  needs: string | undefined;
+  /** The service was ended by force, which may be why a later check cannot prepare it. */
+  #wasReset = false;
+
+  /** Why no further check can run. */
+  get obstacle(): string | undefined {
+    if (this.needs !== undefined) return onRealMachine(this.needs);
+    const broken = BASIC_RULES.find((rule) => this.byRule.get(rule)?.is === "broken");
+    return broken && `${broken} is violated`;
+  }
+
+  skip(rule: string, because: string): void {
+    this.byRule.set(rule, { rule, is: "unchecked", because });
+  }
+
+  async check(rule: string, { run }: Check, bench: Bench): Promise<void> {
+    try {
+      await run(bench);
+      this.byRule.set(rule, { rule, is: "kept" });
+    } catch (error) {
+      if (error instanceof NotChecked) return this.skip(rule, error.message);
+      if (!(error instanceof Violation)) throw error;
+
+      if (!bench.hasStarted && rule !== PERMISSIONS) this.needs ??= unmetNeed(bench, error.seen);
+      if (this.needs !== undefined) this.skip(rule, onRealMachine(this.needs));
+      else if (error.rule !== rule && this.#wasReset) this.skip(rule, `after an earlier violation, ${error.seen}`);
+      else this.#blame(rule, error);
+
+      await bench.reset();
+      this.#wasReset = true;
+    }
+  }
+
+  #blame(checked: string, { rule, seen }: Violation): void {
+    if (rule !== checked) this.skip(checked, `${rule} is violated`);
+
+    const rules: Readonly<Record<string, Rule>> = RULES;
+    const text = rules[rule];
+    if (text === undefined) throw new Error(`there is no rule ${rule}`);
+    this.byRule.set(rule, { rule, is: "broken", finding: { rule, ...text, seen } });
+  }
+}
+
+export async function runChecks(
+  bench: Bench,
+  { rules, skipped }: Pick<Request, "rules" | "skipped">,
+  onRule: (rule: string) => Promise<void>,
+): Promise<Omit<RealReport, "plugin">> {
+  const verdicts = new Verdicts();
+
+  for (const [rule, check] of Object.entries(CHECKS)) {
+    const applies = check.needs === undefined || bench.agent.manifest.functions.includes(check.needs);
+    const isWanted = rules?.includes(rule) ?? applies;
+    if (!isWanted || verdicts.byRule.has(rule)) continue;
+
+    const obstacle = rule === PERMISSIONS && bench.agent.denials.length > 0 ? undefined : verdicts.obstacle;
+    if (!applies) verdicts.skip(rule, `the agent has no \`${check.needs}\``);
+    else if (skipped.includes(rule)) verdicts.skip(rule, "skipped on request");
+    else if (obstacle !== undefined) verdicts.skip(rule, obstacle);
+    else {
+      await onRule(rule);
+      await verdicts.check(rule, check, bench);
+    }
+  }
+
+  const inOrder = Object.keys(CHECKS).flatMap((rule) => verdicts.byRule.get(rule) ?? []);
+  return { verdicts: inOrder, ...given({ needs: verdicts.needs }) };
+}

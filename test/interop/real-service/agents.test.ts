@@ -1,0 +1,41 @@
+// Each bundled agent and each template passes `systole conform --real`. The rules that wait for timeouts run only in `npm run soak -- conform`.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { conformRealService } from "systole/testing";
+import { bundledFiles } from "../../../runtime/plugin-host/describing.ts";
+import { requires } from "../../lab/requires.ts";
+import { REAL_AGENTS, type RealAgent } from "./agents.ts";
+
+const IS_SOAK = process.env["SYSTOLE_ALL_RULES"] === "1";
+const SLOW_RULES = ["busy-is-not-failed", "paused-is-not-stopped", "frozen-is-failed", "stays-stopped"];
+const skippedRules = IS_SOAK ? {} : Object.fromEntries(SLOW_RULES.map((rule) => [rule, "only in the soak"]));
+const EVERY_SERVICE = ["stopped-at-first", "start-works", "start-again", "stop-again", "declares-what-it-uses"];
+
+async function check(name: string, agent: RealAgent): Promise<void> {
+  const skip = { ...skippedRules, ...agent.skip };
+  const { verdicts, needs } = await conformRealService(agent.file ?? name, { ...agent, skip });
+
+  const wanted = agent.needs === undefined ? [...EVERY_SERVICE, ...(agent.keeps ?? [])] : [];
+  const missing = wanted
+    .filter((rule) => !(rule in skip))
+    .map((rule) => verdicts.find((verdict) => verdict.rule === rule) ?? { rule, is: "absent" })
+    .filter(({ is }) => is !== "kept");
+  const broken = verdicts.filter(({ is }) => is === "broken");
+  assert.deepEqual({ broken, missing, needs }, { broken: [], missing: [], needs: agent.needs });
+}
+
+test("every bundled agent has a row", () => {
+  const names = [...bundledFiles("resource-agent").keys()];
+
+  assert.deepEqual(
+    names.filter((name) => !(name in REAL_AGENTS)),
+    [],
+  );
+});
+
+// Most of a run is waiting.
+describe("agents with their real services", { concurrency: 3 }, () => {
+  for (const [name, agent] of Object.entries(REAL_AGENTS))
+    test(name, { skip: requires("namespaces", "overlays", ...(agent.requires ?? [])) }, () => check(name, agent));
+});

@@ -1,0 +1,72 @@
+// The output, exit codes and refusals of `systole conform --real`, and its subtests in `node:test`.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { conformRealService } from "systole/testing";
+import { PROGRAM } from "../../lab/cluster.ts";
+import { attempt } from "../../lab/command.ts";
+import { requires } from "../../lab/requires.ts";
+import { ROOT } from "../../runner/suites.ts";
+
+const ROLES = "test/process/real-service/roles.ts";
+
+const conform = (...words: string[]) => attempt([process.execPath, PROGRAM, "conform", ...words], { cwd: ROOT });
+
+test("wrong flags are usage errors", async () => {
+  for (const words of [
+    ["dummy", "--params", "delay=1s"],
+    ["dummy", "--real", "--params", "delay"],
+    ["dummy", "--real", "--rule", "start-work"],
+  ])
+    assert.equal((await conform(...words)).code, 64, words.join(" "));
+});
+
+describe("in isolation", { skip: requires("namespaces", "overlays"), concurrency: 2 }, () => {
+  test("the text has kept, unchecked and violated rules, and a violation is exit code 1", async () => {
+    const rules = ["start-works", "stops-no-other", "promote-needs-a-service", "migrates"];
+    const { code, out } = await conform(ROLES, "--real", "--params", "mistake=promotes nothing", "--rule", ...rules);
+
+    assert.match(out, /^Kept: start-works\n\nNot checked:\n {2}stops-no-other: .+\n {2}migrates: .+\n\n/);
+    assert.match(
+      out,
+      /\npromote-needs-a-service: .+\n {2}seen: .+\n {2}why: {2}.+\n\n.*: 1 kept, 1 violated, 2 not checked\.\n$/,
+    );
+    assert.equal(code, 1);
+  });
+
+  test("a service that needs a block device is not blamed, and does not pass", async () => {
+    const parameters = ["device=/dev/disk/by-id/shared", "directory=/srv/data"];
+    const { code, out } = await conform("filesystem", "--real", "--json", "--params", ...parameters);
+    const { ok, reports } = JSON.parse(out);
+
+    assert.deepEqual([code, ok, reports[0].needs], [1, false, "the device /dev/disk/by-id/shared"]);
+    assert.doesNotMatch(out, /"is":"broken"|"start-works","is":"kept"/);
+  });
+
+  test("invalid parameters and a failed setup check no rule", async () => {
+    await assert.rejects(conformRealService("dummy", { parameters: { dealy: "1s" } }), { code: "plugin-parameters" });
+    await assert.rejects(conformRealService("dummy", { setup: "echo no space; false; true" }), {
+      code: "conform-failed",
+      message: /no space/,
+    });
+  });
+
+  test("testRealService passes, fails and skips one subtest for each rule", async () => {
+    const setup = {
+      parameters: { mistake: "promotes nothing" },
+      rules: ["start-works", "start-again", "promote-needs-a-service"],
+      skip: { "start-again": "for a reason" },
+    };
+    const script = `import { testRealService } from "./dist/testing.mjs"; testRealService("${ROLES}", ${JSON.stringify(setup)});`;
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    const node = [process.execPath, "--test-reporter=tap", "--input-type=module", "--eval", script];
+    const { code, out } = await attempt(node, { cwd: ROOT, env });
+
+    assert.deepEqual(out.match(/(?<=^ {4})(not )?ok .*/gm), [
+      "ok 1 - start-works",
+      "ok 2 - start-again # SKIP for a reason",
+      "not ok 3 - promote-needs-a-service",
+    ]);
+    assert.equal(code, 1);
+  });
+});
