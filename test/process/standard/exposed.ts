@@ -111,7 +111,8 @@ export function fieldsOf(declarations: Declarations, name: string): string[] {
     const isField =
       member.type === "PropertyDefinition" || (member.type === "MethodDefinition" && member.kind === "get");
     const isFunction =
-      member.type === "PropertyDefinition" && member.typeAnnotation?.typeAnnotation.type === "TSFunctionType";
+      member.type === "PropertyDefinition" &&
+      ["TSFunctionType", "TSTypeQuery"].includes(member.typeAnnotation?.typeAnnotation.type ?? "");
     return isField &&
       !isFunction &&
       !("accessibility" in member && member.accessibility === "private") &&

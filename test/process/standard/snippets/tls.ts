@@ -127,6 +127,9 @@ export const TLS: Snippets = {
   "connect: session": refusal({ session: Buffer.of(1) }),
   "connect: secureOptions (other bits)": refusal({ secureOptions: constants.SSL_OP_NO_TLSv1_3 }),
   "connect: secureProtocol (a range)": refusal({ secureProtocol: "TLS_method" }),
+  "TLSSocket: isServer": unsupported(() => new tls.TLSSocket(new net.Socket(), { isServer: true })),
+  "TLSSocket: server": unsupported(() => new tls.TLSSocket(new net.Socket(), { server: net.createServer() })),
+  "TLSSocket: requestOCSP": refusal({ requestOCSP: true }),
   rootCertificates: unsupported(() => [...tls.rootCertificates]),
 
   "TLSSocket: authorized authorizationError encrypted alpnProtocol": (world) =>
@@ -162,6 +165,10 @@ export const HTTPS: Snippets = {
   "request Agent: cert key passphrase": (world) => {
     const { cert, encryptedKey: key } = world.client;
     return get(world, { agent: new https.Agent({ cert, key, passphrase: "open", secureProtocol: "TLSv1_2_method" }) });
+  },
+  "Agent: maxCachedSessions options": async (world) => {
+    const agent = new https.Agent({ maxCachedSessions: 0 });
+    return [await get(world, { agent }), agent.options.maxCachedSessions];
   },
   "request: servername rejectUnauthorized": (world) =>
     Promise.all([get(world, { servername: "localhost" }), get(world, { ca: undefined, rejectUnauthorized: false })]),
