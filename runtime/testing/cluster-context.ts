@@ -1,7 +1,7 @@
 // Connects an agent's context to its node: cluster nodes, attributes, the shared record and the monitor schedule.
 
+import { checkRecordValue } from "../../sdk/grants/record-value.ts";
 import { AgentError } from "../../sdk/mod.ts";
-import { checkRecordValue } from "../../sdk/record.ts";
 import type { FakeContext } from "../../sdk/testing/mod.ts";
 import { sharedRecord } from "../model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "../model/status/instances.ts";

@@ -2,7 +2,7 @@
 
 import type { SharedRecord } from "../context.ts";
 import { AgentError } from "../errors.ts";
-import { checkRecordValue } from "../record.ts";
+import { checkRecordValue } from "../grants/record-value.ts";
 
 /** The record of a resource; a test may read and change it at any time. */
 export interface FakeRecord {

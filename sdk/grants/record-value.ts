@@ -1,6 +1,6 @@
 // Validates values of `ctx.record`, on a node and in the fakes.
 
-import { AgentError } from "./errors.ts";
+import { AgentError } from "../errors.ts";
 
 const MAX_RECORD_BYTES = 16 * 1024;
 
