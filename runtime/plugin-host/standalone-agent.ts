@@ -1,4 +1,4 @@
-// Runs one resource agent without a node, with the same sandbox, permissions, checks and start records.
+// Runs one resource agent or fence device without a node, with the same sandbox, permissions, checks and start records.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { createCalls } from "./calls/calls.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
 import type { AgentSource } from "./calls/plugin-agents.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
+import { type StandaloneDevice, standaloneDevice } from "./calls/standalone-device.ts";
 import type { CapabilityCall } from "./capabilities/call-trace.ts";
 import type { HostContext } from "./capabilities/context.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
@@ -41,6 +42,8 @@ export interface StandaloneAgent {
   call(call: AgentCall): Promise<AgentOutcome>;
   /** Never rejects. */
   preflight(call: PreflightCall): Promise<PreflightResult>;
+  /** For a plugin that is a fence device. */
+  readonly device: StandaloneDevice;
   /** Terminates the agent's process. Its services keep running. */
   close(): Promise<void>;
 }
@@ -90,6 +93,7 @@ export async function openStandaloneAgent(
       return outcome;
     },
     preflight: async (call) => (await new PreflightCalls(plugins, traced).check(call)).result,
+    device: standaloneDevice(running, traced, calls),
     async close() {
       await calls.close(CLOSE_GRACE_MS);
       await running.pluginProcess.close();

@@ -1,5 +1,5 @@
 // Implements `systole agent run`: performs one operation with the executor's own steps (start, then monitor until running), and traces each agent call and
-// capability call.
+// capability call. device.ts has the verbs of a fence device.
 
 import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
@@ -11,7 +11,7 @@ import { nowMs } from "../../os/clock.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { lockStateDirectory } from "../../os/state-directory.ts";
 import { runOperation } from "../../plugin-host/agent-operations.ts";
-import type { PluginSource } from "../../plugin-host/describing.ts";
+import { bundledFiles, type PluginSource } from "../../plugin-host/describing.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { missingParameters, readParameters } from "../../plugin-host/manifests.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
@@ -30,9 +30,11 @@ import type { Operation } from "../../services/messages.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
 import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
+import { runDevice } from "./device.ts";
 import { notificationMeta } from "./notification.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import { TracePrinter } from "./trace.ts";
+import { AGENT_VERBS, DEVICE_VERBS } from "./verbs.ts";
 
 export interface RunFlags {
   readonly params?: readonly string[];
@@ -43,6 +45,8 @@ export interface RunFlags {
   readonly event?: string;
   readonly on?: string;
   readonly name?: string;
+  readonly target?: string;
+  readonly yes?: true;
   readonly inspect?: true;
   readonly fullTrust?: true;
   readonly json?: true;
@@ -54,13 +58,13 @@ const NOT_CONFIGURED = 6;
 const RECURRING_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
-/** Returns the OCF exit code. */
+/** Returns the exit code. */
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
   const parameters = parseParameters(flags.params ?? []);
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} is not a valid node name.`);
   const { source, name } = await (flags.inspect
     ? sourceForDebugger(spec, flags)
-    : sourceOfPlugin("resource-agent", spec, flags));
+    : sourceOfPlugin(bundledKindOf(verb, spec), spec, flags));
   const report = new TracePrinter(io, flags.json === true);
   if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource));
   const directory = resolve(
@@ -71,7 +75,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
   const lock = lockDirectory(stateDirectory);
   try {
     const debugging = flags.inspect && { onListening: (address: string) => printDebuggerAddress(io, address) };
-    const agent = await start(source, {
+    const agent = await start(source, verb, {
       nodeName: flags.node,
       stateDirectory,
       cluster,
@@ -81,36 +85,60 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
     try {
       const resource = flags.resource ?? agent.manifest.name;
       report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: directory });
-      const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
-      if (verb === "preflight") {
-        report.call(verb);
-        return report.endPreflight(
-          await agent.preflight(flags.inspect ? { ...operation, timeoutMs: Infinity } : operation),
-        );
-      }
-
-      const ended = endWithoutParameters(agent, operation, cluster);
-      if (ended !== undefined) return report.end(verb, ended);
-      const perform = async (call: AgentCall): Promise<AgentOutcome> => {
-        report.call(call.verb);
-        const outcome = await agent.call(call);
-        report.outcome(outcome);
-        return outcome;
-      };
-      const paced = flags.inspect ? withoutTimeouts(perform) : { perform, nowMs };
-      if (verb === "veto" || verb === "action") {
-        const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
-        return report.end(verb, exitStatusOf(await paced.perform(call), false));
-      }
-      const wasPromoted = cluster.roleOf(resource) === "promoted";
-      const ending = await runOperation(operation, wasPromoted, paced.perform, paced.nowMs);
-      return report.end(verb, recordRole(cluster, operation, ending));
+      if (agent.manifest.kind === "resource-agent")
+        return await runResourceAgent(agent, { verb, resource, parameters, flags, cluster, report });
+      const timeoutMs = (name: string): number => (flags.inspect ? Infinity : timeoutOf(agent, name, flags));
+      const { target, yes } = flags;
+      return await runDevice(io, agent, report, { verb, id: resource, parameters, target, yes, timeoutMs });
     } finally {
       await agent.close();
     }
   } finally {
     lock.release();
   }
+}
+
+interface AgentRun extends Pick<AgentDeps, "cluster" | "report"> {
+  readonly verb: string;
+  readonly resource: string;
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly flags: RunFlags;
+}
+
+async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<number> {
+  const { verb, resource, parameters, flags, cluster, report } = run;
+  const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
+  if (verb === "preflight") {
+    report.call(verb);
+    return report.endPreflight(
+      await agent.preflight(flags.inspect ? { ...operation, timeoutMs: Infinity } : operation),
+    );
+  }
+
+  const ended = endWithoutParameters(agent, operation, cluster);
+  if (ended !== undefined) return report.end(verb, ended);
+  const perform = async (call: AgentCall): Promise<AgentOutcome> => {
+    report.call(call.verb);
+    const outcome = await agent.call(call);
+    report.outcome(outcome);
+    return outcome;
+  };
+  const paced = flags.inspect ? withoutTimeouts(perform) : { perform, nowMs };
+  if (verb === "veto" || verb === "action") {
+    const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
+    return report.end(verb, exitStatusOf(await paced.perform(call), false));
+  }
+  const wasPromoted = cluster.roleOf(resource) === "promoted";
+  const ending = await runOperation(operation, wasPromoted, paced.perform, paced.nowMs);
+  return report.end(verb, recordRole(cluster, operation, ending));
+}
+
+/** Decides among the bundled plugins, where an agent and a device may have the same name. */
+function bundledKindOf(verb: string, spec: string): "resource-agent" | "fence-device" {
+  if (!DEVICE_VERBS.includes(verb)) return "resource-agent";
+  const isDevice =
+    verb !== "validate" || (bundledFiles("fence-device").has(spec) && !bundledFiles("resource-agent").has(spec));
+  return isDevice ? "fence-device" : "resource-agent";
 }
 
 function parseParameters(written: readonly string[]): Record<string, string> {
@@ -145,7 +173,11 @@ interface AgentDeps {
   readonly debugging?: Debugging;
 }
 
-async function start(source: PluginSource, { report, cluster, ...where }: AgentDeps): Promise<StandaloneAgent> {
+async function start(
+  source: PluginSource,
+  verb: string,
+  { report, cluster, ...where }: AgentDeps,
+): Promise<StandaloneAgent> {
   const opening = openStandaloneAgent(source, {
     ...where,
     cluster,
@@ -158,7 +190,7 @@ async function start(source: PluginSource, { report, cluster, ...where }: AgentD
   });
   const agent = await orPluginFailure(opening);
   try {
-    requireResourceAgent(agent.manifest);
+    requireVerb(agent.manifest, verb);
     return agent;
   } catch (error) {
     await agent.close();
@@ -166,9 +198,14 @@ async function start(source: PluginSource, { report, cluster, ...where }: AgentD
   }
 }
 
-function requireResourceAgent({ kind, name }: Manifest): void {
-  if (kind === "resource-agent") return;
-  throw invalidData("plugin-kind", `${name} is a ${kind}. Only resource agents can be run in this way.`);
+function requireVerb({ kind, name }: Manifest, verb: string): void {
+  const verbs = kind === "resource-agent" ? AGENT_VERBS : kind === "fence-device" ? DEVICE_VERBS : undefined;
+  if (verbs?.includes(verb)) return;
+  const remedy =
+    verbs === undefined
+      ? "Only resource agents and fence devices can be run in this way."
+      : `It has no ${verb}. Use one of these: ${verbs.join(", ")}.`;
+  throw invalidData("plugin-kind", `${name} is a ${kind}. ${remedy}`);
 }
 
 /** Checks the parameters, and stores nothing. */
@@ -178,7 +215,7 @@ async function validate(
   resource: string | undefined,
 ): Promise<ExitStatus> {
   const { manifest } = await orPluginFailure(describeInSandbox(source));
-  requireResourceAgent(manifest);
+  requireVerb(manifest, "validate");
   try {
     readParameters(manifest.parameters, parameters, resource ?? manifest.name);
     return { rc: OCF_OK, status: "done", reason: "" };

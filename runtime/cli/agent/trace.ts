@@ -5,8 +5,8 @@ import type { PreflightResult } from "../../../sdk/mod.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
 import type { PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
-import { type CapabilityCall, formatValue } from "../../plugin-host/sandboxing.ts";
-import type { AgentOutcome } from "../../services/calls.ts";
+import { type CapabilityCall, formatValue, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
+import type { AgentOutcome, DeviceOutcome } from "../../services/calls.ts";
 import type { ExitStatus } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { line, type RenderOptions, type Span, span } from "../render/text.ts";
@@ -24,9 +24,31 @@ export interface Heading {
 const TIME_COLUMNS = 8;
 const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
 
+type Outcome = AgentOutcome | DeviceOutcome | Awaited<ReturnType<StandaloneAgent["device"]["list"]>>;
+
+/** The lines that follow a call in the trace. */
+function linesOf(outcome: Outcome): Span[] {
+  switch (outcome.outcome) {
+    case "power":
+      return [span(outcome.power, outcome.power === "unknown" ? "bad" : "good")];
+    case "identity":
+      return [span(`UUID ${outcome.uuid ?? "unknown"}, host name ${outcome.hostName ?? "unknown"}`, "good")];
+    case "list":
+      return outcome.targets.map(({ target, name }) =>
+        span(name === undefined ? target : `${target} (${name})`, "good"),
+      );
+    default: {
+      const summary = outcome.outcome === "state" ? outcome.state : outcome.outcome;
+      const reason = "reason" in outcome && outcome.reason !== undefined ? `: ${outcome.reason}` : "";
+      const isGood = outcome.outcome === "done" || (outcome.outcome === "state" && outcome.state !== "failed");
+      return [span(`${summary}${reason}`, isGood ? "good" : "bad")];
+    }
+  }
+}
+
 interface Call {
   readonly verb: string;
-  outcome?: AgentOutcome;
+  outcome?: Outcome;
   /** Only for a monitor. */
   report?: MonitorReport;
   readonly wishes: CapabilityCall[];
@@ -100,7 +122,7 @@ export class TracePrinter {
     this.#print([span(`  reports ${formatValue(report)}`, report.degraded === undefined ? "dim" : "warn")]);
   }
 
-  outcome(outcome: AgentOutcome): void {
+  outcome(outcome: Outcome): void {
     const call = this.#calls.at(-1);
     const before = this.#calls.at(-2);
     const isRepeated =
@@ -113,10 +135,7 @@ export class TracePrinter {
     }
     if (call !== undefined) call.outcome = outcome;
     this.#flush();
-    const summary = outcome.outcome === "state" ? outcome.state : outcome.outcome;
-    const reason = outcome.reason === undefined ? "" : `: ${outcome.reason}`;
-    const isGood = outcome.outcome === "done" || (outcome.outcome === "state" && outcome.state !== "failed");
-    this.#print([span(`  ${summary}${reason}`, isGood ? "good" : "bad")]);
+    for (const text of linesOf(outcome)) this.#print([span("  "), text]);
   }
 
   /** Returns the exit code. */
