@@ -1,6 +1,7 @@
 // Validates what a resource agent declares: clone meta attributes, exclusivity, reloadable parameters and actions. Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
+import { renamesOf } from "./parameters.ts";
 import type { Exclusive } from "./resource-agent.ts";
 
 /** An operator action without its function. */
@@ -81,13 +82,17 @@ function readReloadable(reloadable: unknown, parameters: TObject, hasReload: boo
   return names.filter((name) => reloadable.includes(name));
 }
 
-/** The parameters whose change needs a restart. Undefined if any change does. */
+/** The parameters whose change needs a restart, under all their names. Undefined if any change does. */
 export function restartParameters(agent: {
   readonly parameters: TObject;
   readonly reloadable?: readonly string[] | undefined;
 }): string[] | undefined {
   const { parameters, reloadable } = agent;
-  return reloadable && Object.keys(parameters.properties).filter((name) => !reloadable.includes(name));
+  if (reloadable === undefined) return undefined;
+
+  const renames = renamesOf(parameters);
+  const names = [...Object.keys(parameters.properties), ...renames.keys()];
+  return names.filter((name) => !reloadable.includes(renames.get(name) ?? name));
 }
 
 function readActions(actions: unknown, isFunction: IsFunction): AgentTraits["actions"] {

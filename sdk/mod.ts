@@ -78,7 +78,7 @@ export {
 export type * from "./files.ts";
 export { basicAuthorization, retryWhileBusy } from "./http-client.ts";
 export { matchesSchema, parseJson } from "./json.ts";
-export { Duration, Secret, Signal, Words } from "./parameters.ts";
+export { Deprecated, Duration, Renamed, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";

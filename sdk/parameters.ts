@@ -51,6 +51,47 @@ export function Words(
   });
 }
 
+/**
+ * A parameter that had another name, or several: `directory: Renamed("dir", Type.String())`. Configurations and permissions may keep using those. The plugin
+ * gets the value under the current name.
+ */
+export function Renamed<Schema extends Type.TSchema>(from: string | readonly string[], schema: Schema): Schema {
+  return annotated(schema, { renamedFrom: [from, formerNamesOf(schema)].flat() });
+}
+
+/** A parameter that still works, with a warning for each use. `advice` says what to do instead. */
+export function Deprecated<Schema extends Type.TSchema>(advice: string, schema: Schema): Schema {
+  return annotated(schema, { deprecated: advice });
+}
+
+/** TypeBox keeps the kind of a schema in members that a spread would lose. */
+function annotated<Schema extends object>(schema: Schema, members: object): Schema {
+  return Object.assign(Object.create(Object.prototype, Object.getOwnPropertyDescriptors(schema)), members);
+}
+
+function formerNamesOf(schema: object): string[] {
+  const names: unknown = Reflect.get(schema, "renamedFrom");
+  return Array.isArray(names) ? names.map(String) : [];
+}
+
+/** The current name of each former name. */
+export type Renames = ReadonlyMap<string, string>;
+
+export function renamesOf({ properties }: Type.TObject): Renames {
+  return new Map(
+    Object.entries(properties).flatMap(([name, schema]) => formerNamesOf(schema).map((former) => [former, name])),
+  );
+}
+
+/** Each value also under its former names, for the placeholders of permissions. */
+export function withFormerNames(
+  schema: Type.TObject,
+  values: Readonly<Record<string, unknown>>,
+): Record<string, unknown> {
+  const known = [...renamesOf(schema)].filter(([, name]) => Object.hasOwn(values, name));
+  return { ...Object.fromEntries(known.map(([former, name]) => [former, values[name]])), ...values };
+}
+
 export const STOP_SIGNALS = [
   "SIGTERM",
   "SIGINT",

@@ -60,6 +60,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "plugin-reload": "change",
   "plugin-offer": "change",
   "plugin-prove": "change",
+  "plugin-version": "change",
   "plugin-calls": "change",
   "start-override": "change",
   shutdown: "change",

@@ -40,7 +40,7 @@ import { localZone } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
-import { PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
+import { LIFECYCLE_FEATURE_LEVEL, PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
 import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
@@ -101,8 +101,12 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       snapshot: host.stored,
     }),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
-    "cib-check": async ({ configuration }) => ({
-      problems: [...(await findProblems(deps, configuration)), ...quorumProblems(deps)],
+    "cib-check": async ({ configuration, plugins: candidates }, caller) => ({
+      // Reading a bundle starts a process.
+      problems: [
+        ...(await findProblems(deps, configuration, caller.role === "change" ? candidates : [])),
+        ...quorumProblems(deps),
+      ],
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
     "cluster-tool": (query, caller) =>
@@ -130,6 +134,9 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       refuseWhenStopping();
       return withPluginErrors(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));
     },
+    "plugin-version": async ({ sha512 }) => ({
+      plugins: [await withPluginErrors(plugins.trust.versions.describe(sha512))],
+    }),
     "plugin-verify": async () => ({ plugins: await withPluginErrors(plugins.trust.verify()) }),
     "plugin-prove": async (trial) => {
       refuseWhenStopping();
@@ -221,16 +228,24 @@ async function availabilityFor({ host, recorder, redactor }: NodeApiDeps, sinceE
 }
 
 /** @throws SystoleError `request-too-large` */
-async function findProblems(deps: NodeApiDeps, configuration: Element): Promise<Problem[]> {
+async function findProblems(
+  deps: NodeApiDeps,
+  configuration: Element,
+  candidates: readonly string[] = [],
+): Promise<Problem[]> {
   if (expandedSize(configuration) > API_LIMITS.checkedElements) {
     const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
     throw new SystoleError("request-too-large", text);
   }
   await nextTurn();
+
+  const manifests = await withPluginErrors(
+    Promise.all(candidates.map((sha512) => deps.plugins.trust.versions.manifestOf(sha512))),
+  );
   return [
     ...foreignManagerProblems(configuration),
     ...unknownSecretProblems(configuration, deps.host.cib),
-    ...(await deps.plugins.check(configuration, deps.config.transport.name)),
+    ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests)),
   ];
 }
 
@@ -290,7 +305,8 @@ async function trialOnAllMembers(
   trial: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
   const members = trial.purpose === undefined ? [] : (host.standing?.view.members ?? []);
-  const older = members.filter(({ featureLevel }) => featureLevel < PURPOSE_FEATURE_LEVEL).map(({ id }) => id);
+  const level = trial.purpose === "active" ? LIFECYCLE_FEATURE_LEVEL : PURPOSE_FEATURE_LEVEL;
+  const older = members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => id);
   const others = collectTrials(host.rpc, trial, older);
   const own = await plugins.trust.prove(trial);
   const results = await others;

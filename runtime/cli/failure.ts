@@ -18,14 +18,16 @@ export interface FailureReport {
   readonly message: string;
   readonly exitCode: number;
   readonly details: readonly string[];
+  /** For --json: what a plugin that was refused would have changed. */
+  readonly review?: unknown;
 }
 
 /** Undefined for an unexpected error, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CommandExit) return { code: "", message: "", exitCode: error.exitCode, details: [] };
   if (!(error instanceof SystoleError)) return undefined;
-  const { originalCode: code, message, exitCode, details } = error;
-  return { code, message, exitCode, details };
+  const { originalCode: code, message, exitCode, details, data } = error;
+  return { code, message, exitCode, details, ...("review" in data && { review: data["review"] }) };
 }
 
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {

@@ -156,9 +156,9 @@ function withMembers(command: Command): Command[] {
 }
 
 function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
-  const { code, message, details, exitCode } = report;
+  const { code, message, details, exitCode, review } = report;
   if (message === "") return;
-  if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode } })}\n`);
+  if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review })}\n`);
   else io.err(`${[`systole: ${message}`, ...details.map((detail) => `  ${detail}`)].join("\n")}\n`);
 }
 

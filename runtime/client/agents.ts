@@ -6,6 +6,7 @@ import { parseAgentName, parseFenceAgentName } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-requirements.ts";
 import { didYouMean, nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
+import { renamesIn } from "../model/records/renamed-parameters.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { hasCode, refused, SystoleError } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
@@ -26,8 +27,13 @@ export interface Agent {
   readonly cloneMeta?: CloneMeta;
 }
 
-/** With `force`, also accepts an agent that is not installed yet. */
-export async function findAgent(connection: Connection, agentName: string, force = false): Promise<Agent> {
+/** With `force`, also accepts an agent that is not installed yet. `candidates` stand in for the plugins of their names. */
+export async function findAgent(
+  connection: Connection,
+  agentName: string,
+  force = false,
+  candidates: readonly Plugin[] = [],
+): Promise<Agent> {
   const attributes = parseAgentName(agentName);
   const { class: kind, provider, type = "" } = attributes;
   if (kind !== "ocf") return { reference: agentName, attributes, timeouts: SERVICE_TIMEOUTS };
@@ -36,7 +42,7 @@ export async function findAgent(connection: Connection, agentName: string, force
   try {
     const { timeouts, parameters, verbs, cloneMeta } = isForeign
       ? await findPlugin(connection, agentName, undefined)
-      : await pluginNamed(connection, type, agentName);
+      : await pluginNamed(connection, type, agentName, "resource-agent", candidates);
     return { reference, attributes, timeouts, parameters, verbs, ...given({ cloneMeta }) };
   } catch (error) {
     if (!force || !isLookupFailure(error)) throw error;
@@ -45,7 +51,12 @@ export async function findAgent(connection: Connection, agentName: string, force
 }
 
 /** Takes `pdu`, `fence_ipmilan` or `watchdog`. With `force`, also accepts a device that is not installed yet. */
-export async function findDevice(connection: Connection, agentName: string, force = false): Promise<Agent> {
+export async function findDevice(
+  connection: Connection,
+  agentName: string,
+  force = false,
+  candidates: readonly Plugin[] = [],
+): Promise<Agent> {
   const attributes = parseFenceAgentName(agentName);
   const { type = "" } = attributes;
   const isPlugin = type.startsWith(PLUGIN_PREFIX);
@@ -58,6 +69,7 @@ export async function findDevice(connection: Connection, agentName: string, forc
       type.slice(PLUGIN_PREFIX.length),
       agentName,
       "fence-device",
+      candidates,
     );
     return { ...found, timeouts: given({ monitor: timeouts["check"] ?? timeouts["power"] }), parameters };
   } catch (error) {
@@ -83,8 +95,12 @@ async function pluginNamed(
   connection: Connection,
   name: string,
   agentName: string,
-  kind: keyof typeof KIND_TEXTS = "resource-agent",
+  kind: keyof typeof KIND_TEXTS,
+  candidates: readonly Plugin[],
 ): Promise<Plugin> {
+  const candidate = candidates.find((one) => one.kind === kind && one.name === name);
+  if (candidate !== undefined) return candidate;
+
   const { what, others } = KIND_TEXTS[kind];
   const missing = (hint = ""): SystoleError =>
     refused(
@@ -108,7 +124,9 @@ async function pluginNamed(
 
 /** Refuses a resource that lacks required parameters, and lists them. */
 export function refuseMissing({ reference, parameters = [] }: Agent, given: ReadonlySet<string>): void {
-  const missing = parameters.filter((one) => one.required && !one.default && !given.has(one.name));
+  const renames = renamesIn(parameters);
+  const current = new Set([...given].map((name) => renames.get(name) ?? name));
+  const missing = parameters.filter((one) => one.required && !one.default && !current.has(one.name));
   // The check of the whole resource reports a misspelt name as such.
   const unknown = [...given].filter((name) => parameters.every((one) => one.name !== name));
   if (missing.length === 0 || missing.some(({ name }) => nearest(name, unknown) !== undefined)) return;

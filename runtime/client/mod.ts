@@ -29,6 +29,7 @@ import { stopNode } from "./nodes/stop.ts";
 import * as options from "./options.ts";
 import { findPlugin, listPlugins } from "./plugins/catalogue.ts";
 import * as plugins from "./plugins/install.ts";
+import { renameParameters } from "./plugins/rename.ts";
 import { readStatus } from "./read-status.ts";
 import { listActions, runAction } from "./resources/action.ts";
 import * as control from "./resources/control.ts";
@@ -54,8 +55,10 @@ export type { Change } from "./change/change.ts";
 export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";
 export { initCluster, joinCluster } from "./cluster/setup.ts";
+export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
+export type { ParameterChange } from "./plugins/parameter-changes.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
 export type { CreateOptions } from "./resources/create.ts";
 export type { LogNotice } from "./resources/log-sources.ts";
@@ -195,6 +198,7 @@ function nodeOperations(session: Session) {
       update: plugins.updatePlugin.bind(null, session),
       approve: plugins.approvePlugin.bind(null, session),
       rollback: plugins.rollbackPlugin.bind(null, session),
+      renameParameters: renameParameters.bind(null, session),
       remove: plugins.removePlugin.bind(null, session),
       verify: plugins.verifyPlugins.bind(null, session),
     },

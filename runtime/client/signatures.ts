@@ -117,6 +117,7 @@ export const SIGNATURES = {
   },
   plugins: {
     rollback: ["name, options", text, options({ ...plugin, force: flag })],
+    renameParameters: ["name, options", text, options({ kind: text, revert: flag })],
     remove: ["name, options", text, options(plugin)],
   },
   options: {

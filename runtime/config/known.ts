@@ -217,26 +217,6 @@ export interface Devices {
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
   };
-  /** Stops and starts instances of Amazon EC2 */
-  readonly ec2: {
-    /** Region of the instances, such as eu-central-1 */
-    readonly region: string;
-    /** URL of the instance metadata service, to use the role of the instance instead of an access key */
-    readonly metadataEndpoint?: string;
-    /** ID of an access key */
-    readonly accessKeyId?: string;
-    /** Secret of that key */
-    readonly secretAccessKey?: string;
-    /** Session token, if that key is temporary */
-    readonly sessionToken?: string;
-    /** URL of the API, if it is not https://ec2.REGION.amazonaws.com */
-    readonly endpoint?: string;
-    /** Timeout of each request. Default: 20s */
-    readonly answerTimeout?: Duration;
-    /** The device with the highest priority is tried first. */
-    readonly priority?: Numeric;
-    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
-  };
   /** Switches plugs of any HTTP power switch, as described by the parameters */
   readonly http: {
     /** Base URL of the switch, such as http://192.0.2.30 or https://pdu.example.net:8443, without a trailing slash */
@@ -343,26 +323,6 @@ export interface Devices {
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
   };
-  /** Switches virtual machines and containers of Proxmox VE */
-  readonly proxmox: {
-    /** IP addresses or host names of the hosts of one Proxmox VE cluster */
-    readonly addresses: string;
-    /** HTTPS port of the API. Default: 8006 */
-    readonly port?: Numeric;
-    /** ID of an API token, such as fencing@pve!systole, or a user, such as fencing@pve */
-    readonly username: string;
-    /** Secret of that token, or password of that user */
-    readonly password: string;
-    /** Certificate authority in PEM, such as /etc/pve/pve-root-ca.pem has */
-    readonly ca?: string;
-    /** SHA-256 fingerprints that pin the certificates of the hosts, in the order of their addresses */
-    readonly fingerprints?: string;
-    /** Timeout of each request. Default: 20s */
-    readonly answerTimeout?: Duration;
-    /** The device with the highest priority is tried first. */
-    readonly priority?: Numeric;
-    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
-  };
   /** Switches servers through their BMC, by Redfish over HTTPS */
   readonly redfish: {
     /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
@@ -378,58 +338,6 @@ export interface Devices {
     /** Certificate authorities in PEM that are trusted instead of this machine's */
     readonly ca?: string;
     /** Timeout of each request. Default: 8s */
-    readonly answerTimeout?: Duration;
-    /** The device with the highest priority is tried first. */
-    readonly priority?: Numeric;
-    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
-  };
-  /** Switches Shelly plugs and relays, over HTTP */
-  readonly shelly: {
-    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
-    readonly addresses: string;
-    /** HTTP port of the plugs. Default: 80 */
-    readonly port?: Numeric;
-    /** User of the plugs. Default: admin */
-    readonly username?: string;
-    /** Password of that user */
-    readonly password?: string;
-    /** Timeout of each request. Default: 8s */
-    readonly answerTimeout?: Duration;
-    /** The device with the highest priority is tried first. */
-    readonly priority?: Numeric;
-    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
-  };
-  /** Switches plugs with the firmware Tasmota, over HTTP */
-  readonly tasmota: {
-    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
-    readonly addresses: string;
-    /** HTTP port of the plugs. Default: 80 */
-    readonly port?: Numeric;
-    /** User of the plugs. Default: admin */
-    readonly username?: string;
-    /** Password of that user */
-    readonly password?: string;
-    /** Timeout of each request. Default: 8s */
-    readonly answerTimeout?: Duration;
-    /** The device with the highest priority is tried first. */
-    readonly priority?: Numeric;
-    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
-  };
-  /** Switches virtual machines of VMware vCenter */
-  readonly vcenter: {
-    /** Host name or IP address of vCenter */
-    readonly address: string;
-    /** HTTPS port of vCenter. Default: 443 */
-    readonly port?: Numeric;
-    /** User, such as fencing@vsphere.local */
-    readonly username: string;
-    /** Password of that user */
-    readonly password: string;
-    /** Certificate authority of vCenter, in PEM */
-    readonly ca?: string;
-    /** SHA-256 fingerprint that pins the certificate of vCenter */
-    readonly fingerprint?: string;
-    /** Timeout of each request. Default: 40s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;

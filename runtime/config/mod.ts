@@ -15,7 +15,8 @@ type ForeignAgent = `${"ocf" | "systemd" | "lsb" | "service"}:${string}`;
 export type AgentName = keyof Agents | ForeignAgent;
 /** `pdu`, `ipmi`, `fence_ipmilan`. */
 export type DeviceName = keyof Devices | `fence_${string}`;
-type ParametersOf<Name, Known> = Name extends keyof Known ? Known[Name] : Values;
+type ParametersOf<Name, Known> =
+  Name extends PinnedPlugin<string, infer Parameters> ? Parameters : Name extends keyof Known ? Known[Name] : Values;
 /** Parameters are optional if none is required. */
 type Rest<Parameters, Options> =
   Record<never, never> extends Parameters
@@ -52,7 +53,7 @@ export interface ResourceOptions extends CommonOptions {
 }
 
 /** Options of an alert. */
-export interface AlertOptions {
+export interface AlertOptions<Parameters = Values> {
   /** Recipients: addresses or files. */
   readonly to?: readonly string[];
   /** Event kinds to send. Default: all except attributes. */
@@ -60,7 +61,7 @@ export interface AlertOptions {
   /** Only failures, as `systole alert add --failures-only`. */
   readonly failuresOnly?: boolean;
   /** Parameters of the plugin or program. */
-  readonly parameters?: Values;
+  readonly parameters?: Parameters;
   /** Meta attributes, such as `timeout`. */
   readonly meta?: Values;
   readonly description?: string;
@@ -75,6 +76,46 @@ export interface NodeOptions {
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
+/** One exact version of a plugin. */
+export interface Pin {
+  /** The digest of its bundle, as `systole plugin pack` prints it. */
+  readonly sha512: string;
+  /** Where to get it if the cluster lacks it: an npm package such as `my-agent@1.2.0`, or a path from this file's directory. */
+  readonly from?: string;
+  /** Permissions to withhold, as for `systole plugin approve --without`. If absent, those that are withheld stay so. */
+  readonly without?: readonly string[];
+  /** Detached signatures, as `systole plugin sign` prints them. */
+  readonly signatures?: readonly string[];
+}
+
+/** A plugin that `config apply` installs. It takes the place of the name of an agent, a fence device or an alert sink. */
+export interface PinnedPlugin<Kind extends string = string, Parameters = unknown> extends Pin {
+  readonly name: string;
+  /** Exists only for the type checker. */
+  readonly types?: { readonly kind: Kind; readonly parameters: Parameters };
+}
+
+/** What a configuration may write for a parameter with this schema. */
+type Written<Schema> = Schema extends { readonly enum: readonly (infer Choice)[] }
+  ? Choice
+  : Schema extends { readonly type: "boolean" }
+    ? boolean
+    : Schema extends { readonly type: "integer" | "number" }
+      ? number | `${number}${string}`
+      : Schema extends { readonly type: "string" | "array" | "object" }
+        ? string
+        : Value;
+/** A packed plugin declares them. In the types of a plugin's source, defaults do not show, so all count as optional. */
+type ParametersIn<Plugin> = Plugin extends { readonly parameters: infer Declared }
+  ? Declared
+  : Plugin extends { readonly spec: { readonly parameters: { readonly properties: infer Schemas } } }
+    ? { readonly [Name in keyof Schemas]?: Written<Schemas[Name]> }
+    : Values;
+/** Every fence device also takes the parameters that the cluster reads. */
+type ParametersOfDevice<Name> = Name extends PinnedPlugin
+  ? ParametersOf<Name, Devices> & { readonly priority?: Value; readonly [OfTheCluster: `pcmk_${string}`]: Value }
+  : ParametersOf<Name, Devices>;
+
 /** The configuration of a cluster. */
 export interface Configuration {
   readonly kind: "cluster";
@@ -88,14 +129,30 @@ function sourcePosition(): { readonly at?: string } {
 }
 
 /** Rejects undefined values: a misspelled constant would otherwise be dropped silently. */
-function requireDefined(id: string, values: object = {}): object {
-  const missing = Object.entries(values).find(([, value]) => value === undefined)?.[0];
+function requireDefined(id: string, values: unknown = {}): unknown {
+  const missing = Object.entries(Object(values)).find(([, value]) => value === undefined)?.[0];
   if (missing !== undefined) throw new Error(`${missing} of "${id}" is undefined: give it a value, or leave it out`);
   return values;
 }
 
+/**
+ * Pins a plugin. For typed parameters, import its type, which runs none of its code:
+ * `import type Lamp from "lamp"; const lamp = plugin<typeof Lamp>("lamp", { from: "lamp@1.2.0", sha512: "sha512-..." })`.
+ */
+export function plugin<Plugin extends { readonly kind: string } = { readonly kind: never }>(
+  name: string,
+  pin: Pin,
+): PinnedPlugin<Plugin["kind"], ParametersIn<Plugin>> {
+  return { ...pin, name, ...sourcePosition() };
+}
+
+/** The members that name the agent of a part, as `key`. A pinned plugin goes along, so that it need not be listed too. */
+function named(key: string, agent: string | PinnedPlugin): object {
+  return typeof agent === "object" ? { [key]: agent.name, plugin: agent } : { [key]: agent };
+}
+
 /** A resource: `resource("web", "nginx", { configuration: "/etc/nginx/site.conf" })`. */
-export function resource<const Id extends string, Name extends AgentName>(
+export function resource<const Id extends string, Name extends AgentName | PinnedPlugin<"resource-agent">>(
   id: Id,
   agent: Name,
   ...[parameters, options]: Rest<ParametersOf<Name, Agents>, ResourceOptions>
@@ -104,7 +161,7 @@ export function resource<const Id extends string, Name extends AgentName>(
     ...options,
     kind: "resource",
     id,
-    agent,
+    ...named("agent", agent),
     parameters: requireDefined(id, parameters),
     ...sourcePosition(),
   };
@@ -112,16 +169,16 @@ export function resource<const Id extends string, Name extends AgentName>(
 }
 
 /** A fence device: `fenceDevice("pdu", "pdu", { address: "192.0.2.20", community: "secret:file:/etc/systole/pdu" })`. */
-export function fenceDevice<const Id extends string, Name extends DeviceName>(
+export function fenceDevice<const Id extends string, Name extends DeviceName | PinnedPlugin<"fence-device">>(
   id: Id,
   type: Name,
-  ...[parameters, options]: Rest<ParametersOf<Name, Devices>, ResourceOptions>
+  ...[parameters, options]: Rest<ParametersOfDevice<Name>, ResourceOptions>
 ): Part<Id> {
   const part = {
     ...options,
     kind: "fence-device",
     id,
-    agent: type,
+    ...named("agent", type),
     parameters: requireDefined(id, parameters),
     ...sourcePosition(),
   };
@@ -159,12 +216,16 @@ export function promotable<const Id extends string, Inner extends string>(
 }
 
 /** An alert: `alert("ops", "webhook", { to: ["https://hooks.example.net/systole"] })`. `path` names a plugin or a program. */
-export function alert(id: string, path: string, options: AlertOptions = {}): Part {
+export function alert<Path extends string | PinnedPlugin<"alert">>(
+  id: string,
+  path: Path,
+  options: AlertOptions<ParametersOf<Path, unknown>> = {},
+): Part {
   const part = {
     ...options,
     kind: "alert",
     id,
-    path,
+    ...named("path", path),
     parameters: requireDefined(id, options.parameters),
     ...sourcePosition(),
   };
@@ -223,6 +284,8 @@ type Checked<Said, Id extends string> = Said extends string
 
 /** The sections of a cluster configuration. */
 export interface Content<Id extends string, Constraints extends readonly (string | Part)[]> {
+  /** Plugins to install, besides those that the resources and alerts use as `plugin(...)`. */
+  readonly plugins?: readonly PinnedPlugin[];
   readonly resources?: readonly Part<Id>[];
   /** Sentences as for `systole constraint add`, such as "web with db". */
   readonly constraints?: Constraints & { readonly [Index in keyof Constraints]: Checked<Constraints[Index], Id> };

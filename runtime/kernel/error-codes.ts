@@ -274,6 +274,7 @@ export const WARNING_CODES = [
   "unknown-tagged",
   "unused-capacity",
   "watchdog-unusable",
+  "deprecated-parameter",
 ] as const;
 
 export type ProblemCode = ErrorCode | (typeof WARNING_CODES)[number];

@@ -33,7 +33,7 @@ import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
 import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
-import { checkUse, type Lookup } from "./catalogue/use-check.ts";
+import { checkUse, type Lookup, preferring } from "./catalogue/use-check.ts";
 import { agentEnvironment } from "./classes/agent-environment.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
@@ -307,8 +307,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     list: async () => (await plugins.all()).map(describePlugin),
     describe: (name) => describeNamed(name, plugins, installed, devices.agent),
     hintFor: (name) => hintFor(name, plugins),
-    check: (configuration, transport) =>
-      checkUse(configuration, sources.lookup, sources.installed, devices.agent, transport),
+    check: (configuration, transport, candidates = []) =>
+      checkUse(configuration, preferring(candidates, sources.lookup), sources.installed, devices.agent, transport),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),

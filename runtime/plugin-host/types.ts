@@ -20,6 +20,7 @@ import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { DaemonOutput } from "./capabilities/daemons.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
+import type { Manifest } from "./catalogue/manifest.ts";
 import type { ReadSecret } from "./catalogue/secret-references.ts";
 import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
@@ -186,8 +187,8 @@ export interface PluginHost {
   describe(name: string): Promise<readonly PluginDescription[]>;
   /** " Did you mean …?" for a name that `describe` does not know, or nothing. */
   hintFor(name: string): Promise<string>;
-  /** Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. */
-  check(configuration: Element, transport?: string): Promise<readonly Problem[]>;
+  /** Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. `candidates` stand in for the plugins of their names. */
+  check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Problem[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
   /** The arbiter setting, redacted. */

@@ -65,7 +65,7 @@ test("imports go only to lower layers", () => {
 
 /** Several, so that a command, the network thread and an exported agent each load only what they need. */
 const PLUGIN_HOST_ENTRIES = [
-  ...["mod", "contracts", "plugin-error", "release", "signatures", "audit", "cib-support", "manifests"],
+  ...["mod", "contracts", "plugin-error", "release", "signatures", "audit", "cib-support", "manifests", "uses"],
   ...["describing", "bundling", "sandboxing", "transports", "in-process", "agent-operations", "installed-agents"],
 ].map((name) => `runtime/plugin-host/${name}.ts`);
 

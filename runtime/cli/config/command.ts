@@ -26,11 +26,11 @@ export function configCommand(io: CliIo): Command {
     plan.action(async (file: string, options: SessionOptions) =>
       (await handlers()).planConfiguration(io, options, file),
     ),
-    changeVerb("apply", "make the cluster match a file; asks before anything is interrupted", [
+    changeVerb("apply", "make the cluster match a file; asks before it interrupts a service or installs a plugin", [
       "systole config apply cluster.ts",
     ])
       .argument("<file>", FILE)
-      .option("--yes", "do not ask")
+      .option("--yes", "do not ask; this approves the permissions of pinned plugins")
       .option("--wait", WAIT_HELP)
       .option("--force", "also when agents cannot run it")
       .addOption(forceSwitchover())

@@ -2,14 +2,17 @@
 
 import { interruptedBy } from "../../client/change/plan.ts";
 import type { Preview } from "../../client/change/types.ts";
+import type { ConfigurationChange } from "../../client/config/change.ts";
 import { exportConfiguration, loadConfiguration } from "../../client/config/file.ts";
 import { configurationTypes } from "../../client/config/types.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
 import { refused } from "../../os/errors.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
+import { reviewData, reviewLines } from "../commands/plugin/format-review.ts";
+import { approverOf, withReview } from "../commands/plugin/install.ts";
 import { askYes } from "../confirm.ts";
 import { CommandExit } from "../failure.ts";
-import type { CliIo } from "../io.ts";
+import { type CliIo, renderOptions } from "../io.ts";
 import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../session.ts";
 
@@ -21,18 +24,28 @@ export async function printFile(io: CliIo, options: SessionOptions, what: "expor
   io.out(options.json ? `${JSON.stringify({ ok: true, text })}\n` : text);
 }
 
-async function renderRedacted(io: CliIo, preview: Preview) {
+async function renderRedacted(io: CliIo, { plugins }: ConfigurationChange, preview: Preview) {
   const { lines, data } = await renderPreview(io, preview);
   const { secrets, warnings } = preview;
   const clean = (texts: readonly string[]): string[] => texts.map((text) => redact(text, secrets));
-  return { lines: [...warnings, ...clean(lines)], data: { ...data, changes: clean(data.changes), warnings } };
+  const reviews = plugins.flatMap((review) => [...reviewLines(review, { canaryMs: 0 }, renderOptions(io)), ""]);
+  return {
+    lines: [...reviews, ...warnings, ...clean(lines)],
+    data: {
+      ...data,
+      changes: clean(data.changes),
+      warnings,
+      ...(plugins.length > 0 && { plugins: plugins.map(reviewData) }),
+    },
+  };
 }
 
 export async function planConfiguration(io: CliIo, options: SessionOptions, file: string): Promise<void> {
-  const preview = await withClient(io, options, async (session) =>
-    previewChange(io, options, await loadConfiguration(session, file)),
-  );
-  const { lines, data } = await renderRedacted(io, preview);
+  const { change, preview } = await withClient(io, options, async (session) => {
+    const loaded = await loadConfiguration(session, file);
+    return { change: loaded, preview: await previewChange(io, options, loaded) };
+  });
+  const { lines, data } = await renderRedacted(io, change, preview);
   const isSame = preview.edits.length === 0;
   const text = isSame
     ? `The cluster is as ${file} says.`
@@ -56,10 +69,15 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
     const change = await loadConfiguration(session, file, { force: options.force === true });
     // Vetoes are checked after the confirmation.
     const preview = await change.preview({ forceSwitchover: true });
-    const { lines, data } = await renderRedacted(io, preview);
+    const { lines, data } = await renderRedacted(io, change, preview);
     if (preview.edits.length > 0 && !options.json) io.out(`${lines.join("\n")}\n`);
     await confirmInterruptions(io, options, interruptedBy(preview.actions));
-    await printApplied(io, options, await applyChange(io, { ...options, yes: true }, change), {
+
+    change.approvePluginsWith(approverOf(io, options));
+    const applied = await applyChange(io, { ...options, yes: true }, change).catch((error: unknown) => {
+      throw withReview(io, options, error);
+    });
+    await printApplied(io, options, applied, {
       data: ({ changed, version }) => ({ ...data, changed, version }),
       lines: ({ changed, version, warnings }) =>
         changed

@@ -22,6 +22,8 @@ interface CheckOptions {
   readonly force: boolean;
   /** The change edits single elements: likely typos are refused, and existing warnings are not repeated. */
   readonly isTargeted?: boolean;
+  /** The digests of offered bundles, which `next` is to run with. */
+  readonly plugins?: readonly string[];
   readonly format?: (problem: Problem<string>) => string;
 }
 
@@ -30,9 +32,9 @@ export async function refuseUnusable(
   connection: Connection,
   next: Element,
   running: Element | undefined,
-  { force, isTargeted = false, format = problemText }: CheckOptions,
+  { force, isTargeted = false, plugins = [], format = problemText }: CheckOptions,
 ): Promise<string[]> {
-  const found = await problemsOf(connection, next);
+  const found = await problemsOf(connection, next, plugins);
   if (found.length === 0) return [];
   const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(problemText));
   const scope = { isTargeted, existingIds: new Set(running === undefined ? [] : resourceIds(running)) };
@@ -85,9 +87,14 @@ export function checkClones(connection: Connection): Check {
   };
 }
 
-async function problemsOf(connection: Connection, configuration: Element): Promise<readonly Problem<string>[]> {
+export async function problemsOf(
+  connection: Connection,
+  configuration: Element,
+  plugins: readonly string[] = [],
+): Promise<readonly Problem<string>[]> {
+  const params = { configuration, ...(plugins.length > 0 && { plugins: [...plugins] }) };
   try {
-    return (await connection.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
+    return (await connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
   } catch (error) {
     if (hasCode(error, "node-too-old")) return problemsAtLevelOne(configuration, connection.hello.node);
     throw error;

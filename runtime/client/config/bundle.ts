@@ -76,7 +76,7 @@ function onlyOwnFiles(build: PluginBuild, directory: string, own: ReadonlyMap<st
     if (path === CONFIG || (path === READING && importer.endsWith("systole-entry.js")))
       return { path, namespace: "systole" };
     if (namespace === "file" && /^\.\.?\//.test(path)) return undefined;
-    const text = `"${path}" cannot be imported. A configuration can import "${CONFIG}" and its own files, such as "./web.ts".`;
+    const text = `"${path}" cannot be imported. A configuration can import "${CONFIG}" and its own files, such as "./web.ts". Of a plugin, import only the type ("import type"), and pin it with plugin().`;
     return { errors: [{ text }] };
   });
   build.onLoad({ filter: /.*/, namespace: "systole" }, ({ path }) => ({ contents: own.get(path) ?? "", loader: "js" }));

@@ -1,5 +1,6 @@
 // Generates TypeScript declarations for agents, fence devices and options from their metadata.
 
+import { isRequiredByName } from "../../model/records/renamed-parameters.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../../model/validate/options.ts";
 import type { ParameterDescription } from "../../plugin-host/contracts.ts";
 
@@ -36,10 +37,13 @@ function label(name: string): string {
   return /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
 }
 
-function parameterLines({ name, description, type, required, default: preset }: ParameterDescription): string[] {
+function parameterLines(parameter: ParameterDescription, _: number, all: readonly ParameterDescription[]): string[] {
+  const { name, description, type, default: preset } = parameter;
+  const required = isRequiredByName(parameter, all);
+  const tag = (parameter.renamedTo ?? parameter.deprecated) === undefined ? "" : "@deprecated ";
   const without = preset === undefined || preset === "" ? "" : ` Default: ${preset}`;
   return [
-    ...comment(`${description}${without === "" || /[.?!]$/.test(description) ? "" : "."}${without}`, "    "),
+    ...comment(`${tag}${description}${without === "" || /[.?!]$/.test(description) ? "" : "."}${without}`, "    "),
     `    readonly ${label(name)}${required ? "" : "?"}: ${typeText(type)};`,
   ];
 }

@@ -14,30 +14,57 @@ import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { type Problem, problemText, validateCib } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
-import { Change } from "../change/change.ts";
+import type { ChangeSpec } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
-import { queryCib, type Session } from "../session.ts";
+import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { ConfigurationFault } from "./bundle.ts";
+import { ConfigurationChange, lockChange } from "./change.ts";
 import { agentsBelow, agentsOfParts, knownAgents } from "./known-agents.ts";
+import { exportedPins, type Pins, resolvePins } from "./pins.ts";
 import { type ReadConfiguration, readConfigurationFile } from "./read.ts";
 
 export async function exportConfiguration(connection: Connection): Promise<string> {
   const { cib } = await queryCib(connection);
   const agents = await knownAgents(connection, agentsBelow(cib));
   const { "cluster-name": name } = clusterProperties(cib);
-  return fileText(describeConfiguration(cib, agents), [
+  return fileText({ ...describeConfiguration(cib, agents), plugins: exportedPins(cib) }, [
     `The configuration of ${name === undefined ? "the cluster" : `the cluster ${name}`}.`,
     "Change it here, see what would follow (systole config plan FILE), and apply it (systole config apply FILE).",
   ]);
 }
 
 /** The change that makes the cluster match the file. The file runs in the sandbox. */
-export async function loadConfiguration(session: Session, file: string, { force = false } = {}): Promise<Change> {
+export async function loadConfiguration(
+  session: Session,
+  file: string,
+  { force = false } = {},
+): Promise<ConfigurationChange> {
   const read = await readConfigurationFile(file).catch(asFailure);
-  const { version, cib } = await queryCib(session);
+  const base = await queryCib(session);
+  const pins = await resolvePins(session, read, base.cib, file);
+
+  const specFor = (now: VersionedCib) => specOf(session, { read, file, pins, force }, now);
+  const spec = await specFor({ ...base, cib: lockChange(pins.pending, base.cib).cib });
+  return new ConfigurationChange(session, spec, { base, pins: pins.pending, rest: specFor });
+}
+
+interface LoadedFile {
+  readonly read: ReadConfiguration;
+  readonly file: string;
+  readonly pins: Pins;
+  readonly force: boolean;
+}
+
+/** The configuration is built and checked for the pinned versions, whether they are installed yet or not. */
+async function specOf(
+  session: Session,
+  { read, file, pins, force }: LoadedFile,
+  { version, cib }: VersionedCib,
+): Promise<ChangeSpec> {
+  const candidates = pins.pending.map(({ plugin }) => plugin);
   const running = childNamed(cib, "configuration") ?? element("configuration");
   const used = [...agentsBelow(running), ...agentsOfParts(read.document.resources)];
-  const agents = await knownAgents(session, used);
+  const agents = await knownAgents(session, used, candidates);
   const { configuration, notes } = wantedOf(read, cib, agents, file);
   const places = placesOf(read);
   const format = (problem: Problem<string>): string => {
@@ -50,18 +77,26 @@ export async function loadConfiguration(session: Session, file: string, { force 
   if (wrong.length > 0) throw invalidData("invalid", `The cluster cannot be what ${file} says:`, wrong.map(format));
   const changes = diffElements(running, configuration);
   refuseRedacted(changes, file);
-  const warnings = await refuseUnusable(session, configuration, running, { force, format });
-  const secrets = [running, configuration].flatMap((one) => withoutSecrets(one, agents).secrets);
+  const warnings = await refuseUnusable(session, configuration, running, {
+    force,
+    format,
+    plugins: candidates.map((one) => one.file),
+  });
+  // A pinned version may no longer call a parameter secret, and is not approved yet.
+  const versions = candidates.length === 0 ? [agents] : [agents, await knownAgents(session, used)];
+  const secrets = versions.flatMap((known) =>
+    [running, configuration].flatMap((one) => withoutSecrets(one, known).secrets),
+  );
   const cycles = problems.filter(({ code }) => code === "order-cycle").map(format);
   const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];
-  return new Change(session, {
+  return {
     base: { version, cib },
     edit: () => plan(edits, `config apply ${file}`),
-    warnings: [...read.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)],
+    warnings: [...read.notes, ...pins.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)],
     secrets,
     force,
     forceRemoval: force,
-  });
+  };
 }
 
 function asFailure(error: unknown): never {

@@ -7,6 +7,7 @@ import type { Part } from "../../model/as-code/document.ts";
 import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
 import { findAgent, findDevice } from "../agents.ts";
 import type { Connection } from "../connection.ts";
+import type { Plugin } from "../plugins/catalogue.ts";
 
 export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
   return parts.flatMap((part) => {
@@ -25,14 +26,18 @@ export function agentsBelow(element: Element): AgentAttributes[] {
 
 const keyOf = ({ class: kind, provider, type }: AgentAttributes): string => `${kind}:${provider}:${type}`;
 
-/** Queries each agent once. */
-export async function knownAgents(connection: Connection, used: readonly AgentAttributes[]): Promise<Agents> {
+/** Queries each agent once. `candidates` stand in for the plugins of their names. */
+export async function knownAgents(
+  connection: Connection,
+  used: readonly AgentAttributes[],
+  candidates: readonly Plugin[] = [],
+): Promise<Agents> {
   const known = new Map<string, KnownAgent>();
   for (const attributes of used) {
     const name = shortName(attributes);
     if (name === undefined || known.has(keyOf(attributes))) continue;
     const isDevice = attributes["class"] === "stonith";
-    const agent = await (isDevice ? findDevice(connection, name, true) : findAgent(connection, name, true));
+    const agent = await (isDevice ? findDevice : findAgent)(connection, name, true, candidates);
     const { parameters } = agent;
     known.set(keyOf(attributes), { ...agent, ...(parameters && { parameters: withPasswordTypes(parameters) }) });
   }

@@ -1,6 +1,6 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
 
-import { element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { findingsOf, outageFindings } from "../../model/status/check.ts";
 import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
@@ -12,6 +12,7 @@ import { checkMachine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
+import { problemsOf } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
@@ -33,6 +34,8 @@ export interface Checkup {
   readonly readiness?: Readiness | undefined;
   /** What `status --check` reports. Not all of it is a fault: a node may be in standby on purpose. */
   readonly warnings?: readonly string[];
+  /** Deprecated parameters in use, each with the command to run. */
+  readonly deprecations?: readonly string[];
 }
 
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
@@ -46,7 +49,20 @@ export async function checkup(connection: Connection): Promise<Checkup> {
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   const warnings = findingsOf(statusOfReport(status)).map(({ text }) => text);
-  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings };
+  const deprecations = await deprecationsIn(connection, status.cib);
+  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings, deprecations };
+}
+
+/** A configuration that cannot be checked must not hide the findings. */
+async function deprecationsIn(connection: Connection, cib: Element): Promise<string[]> {
+  const configuration = childNamed(cib, "configuration");
+  try {
+    const problems = configuration === undefined ? [] : await problemsOf(connection, configuration);
+    return problems.filter(({ code }) => code === "deprecated-parameter").map(({ text }) => text);
+  } catch (error) {
+    if (!(error instanceof SystoleError)) throw error;
+    return [`Deprecated parameters were not looked for: ${error.message}`];
+  }
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {

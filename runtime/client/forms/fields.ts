@@ -2,6 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
+import { renamesIn } from "../../model/records/renamed-parameters.ts";
 import { BLOT, secretsInParameter } from "../../model/secrets.ts";
 import { RESOURCE_META_DESCRIPTIONS } from "../../model/validate/option-descriptions.ts";
 import { RESOURCE_META } from "../../model/validate/options.ts";
@@ -46,8 +47,15 @@ export const HOST_FIELDS: readonly Field[] = [
   },
 ];
 
-/** The required ones first. */
-export function parameterFields(parameters: Plugin["parameters"]): Field[] {
+/** The required ones first. A renamed parameter has one field, with the name that `values` uses. */
+export function parameterFields(described: Plugin["parameters"], values: Values = {}): Field[] {
+  const renames = [...renamesIn(described)];
+  const parameters = described
+    .filter(({ renamedTo }) => renamedTo === undefined)
+    .map((one) => {
+      const [former] = renames.find(([name, current]) => current === one.name && Object.hasOwn(values, name)) ?? [];
+      return { ...one, name: former ?? one.name };
+    });
   const types = withPasswordTypes(parameters);
   const fields = parameters.map(({ name, description, required, default: preset }, at): Field => {
     const type = types[at]?.type ?? "string";

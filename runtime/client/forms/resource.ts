@@ -79,7 +79,7 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
   const known = agent === undefined ? [] : await availableParameters(connection, agent, isDevice);
   const hosts = isDevice ? HOST_FIELDS : [];
   const target = { ...metaTarget(place), set: "instance_attributes" };
-  const fields = withValues([...hosts, ...parameterFields(known)], readOptions(target));
+  const fields = withValues([...hosts, ...parameterFields(known, readOptions(target))], readOptions(target));
   const monitors = monitorsOf(place.element);
   const description = "How often the cluster checks it. Without a value, it is not monitored.";
   const monitor = { ...MONITOR, description, ...given({ value: monitors[0]?.attributes["interval"] }) };

@@ -3,6 +3,7 @@
 
 import { isTree, parseModule, systoleCodeTest, type Tree } from "../../plugin-host/bundling.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
+import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 
@@ -48,7 +49,7 @@ const NEW_NAMES: Readonly<Record<string, readonly string[]>> = {
 /** Members of a monitor's report that level 4 ignores. */
 const REPORT_MEMBERS = ["degraded", "figures"];
 
-type Manifest = Pick<PluginDescription, "name" | "permissions">;
+type Manifest = Pick<PluginDescription, "name" | "permissions"> & Partial<Pick<PluginDescription, "parameters">>;
 
 /**
  * Returns a note for the approval if older nodes are members.
@@ -60,6 +61,11 @@ export async function checkOlderNodes(
   bytes: Uint8Array,
   { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
 ): Promise<string | undefined> {
+  if (plugin.parameters?.some(({ renamedTo, deprecated }) => (renamedTo ?? deprecated) !== undefined)) {
+    const what = `load ${plugin.name}, because it has renamed or deprecated parameters`;
+    refuseOlderNodes(await membersBelow(connection, LIFECYCLE_FEATURE_LEVEL), what, "Finish the upgrade first.");
+  }
+
   const older = await membersBelow(connection, DNS_FEATURE_LEVEL);
   if (older.length === 0) return undefined;
 

@@ -7,6 +7,7 @@ import {
   permissionChanges,
 } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
+import type { Review } from "./review.ts";
 
 /** Removes the permissions in `without`, each given as KIND or KIND:PATTERN. */
 export function grantsWithout(
@@ -28,6 +29,44 @@ export function grantsWithout(
     permissions,
     (kind, pattern) => !without.includes(kind) && !without.includes(`${kind}:${pattern}`),
   );
+}
+
+/** The inverse of `grantsWithout`. */
+export function withheldOf(permissions: PermissionPatterns, grants: PermissionPatterns): string[] {
+  const withheld = permissionChanges(permissions, grants).filter(({ change }) => change === "removed");
+  return [
+    ...new Set(
+      withheld.map(({ kind, pattern }) => (patternsOf(grants, kind).length === 0 ? kind : `${kind}:${pattern}`)),
+    ),
+  ];
+}
+
+/**
+ * The installed version, with its patterns as the new one spells them where only a placeholder was renamed. Otherwise a withheld permission would come back
+ * under the new name.
+ */
+export function respelled(
+  installed: LockedPlugin,
+  requested: PermissionPatterns,
+  changes: Review["parameters"] = [],
+): LockedPlugin {
+  const renamed = changes.filter(({ change }) => change === "renamed");
+  const meaning = (pattern: string): string =>
+    pattern.replace(
+      /\{([^{}]+)\}/g,
+      (_, name: string) => `{${renamed.find(({ before }) => before === name)?.name ?? name}}`,
+    );
+  const respell = (all: PermissionPatterns): PermissionPatterns => {
+    const entries = Object.entries(all).map(([kind, patterns]) => {
+      const same = (pattern: string) => patternsOf(requested, kind).filter((one) => meaning(one) === meaning(pattern));
+      return [kind, patterns.flatMap((pattern) => (same(pattern).length > 0 ? same(pattern) : pattern))] as const;
+    });
+    return Object.fromEntries(entries);
+  };
+
+  const { current } = installed;
+  const grants = current.grants && { grants: respell(current.grants) };
+  return { ...installed, current: { ...current, permissions: respell(current.permissions), ...grants } };
 }
 
 /** Removes the permissions that were withheld from the installed version. */

@@ -2,16 +2,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
-import {
-  addPluginEdits,
-  approvePluginEdits,
-  findLocked,
-  removePluginEdits,
-  rollbackPluginEdits,
-  updatePluginEdits,
-  usersOf,
-} from "../../model/edits/plugin.ts";
+import { findLocked, removePluginEdits, rollbackPluginEdits, usersOf } from "../../model/edits/plugin.ts";
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -20,21 +13,13 @@ import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { SignedBundle } from "./bundle.ts";
-import { checkOlderNodes } from "./compatibility.ts";
 import { fetchDropIn, findDropIn, listDropIns } from "./drop-ins.ts";
-import { grantsWithout, keepWithheld, withdrawalWarnings } from "./grants.ts";
-import { offerBundle, refuseTakenName, versionOf } from "./offer.ts";
-import { type Approver, type Review, ReviewError, requireApproval } from "./review.ts";
-import {
-  checkAddition,
-  checkRollback,
-  forceWarning,
-  formatFailure,
-  hasNewMembers,
-  refuseFailed,
-  runTrial,
-  TRIAL_TIMEOUT_MS,
-} from "./trial.ts";
+import { grantsWithout } from "./grants.ts";
+import { offerBundle } from "./offer.ts";
+import { changesInUse, describeVersion, type ParameterChange } from "./parameter-changes.ts";
+import { type Offered, type Proposal, proposeAddition, proposeGrants, proposeUpdate } from "./proposal.ts";
+import { type Approver, type Review, ReviewError } from "./review.ts";
+import { checkRollback, forceWarning, TRIAL_TIMEOUT_MS } from "./trial.ts";
 
 export interface PluginOptions extends ApplyOptions {
   /** Needed only if plugins of several kinds have the name. */
@@ -55,6 +40,8 @@ export interface PluginResult {
   readonly version: CibVersion;
   readonly warnings: readonly string[];
   readonly review?: Review;
+  /** Of an update or a rollback. Absent if one of the versions cannot be loaded. */
+  readonly parameters?: readonly ParameterChange[];
 }
 
 export async function commit(
@@ -73,24 +60,17 @@ export async function addPlugin(
   signed: SignedBundle,
   options: PluginOptions & { readonly pending?: boolean } = {},
 ): Promise<PluginResult> {
-  const { bundle } = signed;
-  const { without = [], pending } = options;
-  const offer = await offerBundle(session, signed);
-  await refuseTakenName(session, offer);
-  const version = versionOf(signed, offer);
-  const { kind, name } = offer.plugin;
-  const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
-  const { cib } = await queryCib(session);
-  const installed = findLocked(cib, name, kind);
-  let review: Review = { name, candidate: { offer, bundle }, grants, warnings: [] };
-  if ("refused" in installed || installed.current.sha512 !== offer.sha512) {
-    orThrow(addPluginEdits(cib, kind, name, version));
-    review = { ...review, olderNodes: await checkOlderNodes(session, offer.plugin, bundle.bytes, options) };
-    await checkAddition(session, offer.plugin, version);
-    if (!pending) await requireApproval(options.approve, review);
-  }
-  const entry = pending ? version : { ...version, grants };
-  return { ...(await commit(session, options, (now) => addPluginEdits(now, kind, name, entry))), review };
+  return carryOut(session, await proposeAddition(session, await offered(session, signed), options), options);
+}
+
+async function offered(session: Session, signed: SignedBundle): Promise<Offered> {
+  return { signed, offer: await offerBundle(session, signed), cib: (await queryCib(session)).cib };
+}
+
+async function carryOut(session: Session, { admit, edit }: Proposal, options: PluginOptions): Promise<PluginResult> {
+  const review = await admit(options.approve);
+  const result = await commit(session, options, edit, review.warnings);
+  return { ...result, review, ...given({ parameters: review.parameters }) };
 }
 
 export interface UpdateOptions extends PluginOptions {
@@ -106,33 +86,7 @@ export async function updatePlugin(
   signed: SignedBundle,
   options: UpdateOptions = {},
 ): Promise<PluginResult> {
-  const { bundle } = signed;
-  const { without = [], force, canaryMs = 0, approve } = options;
-  const offer = await offerBundle(session, signed);
-  const { kind, name } = offer.plugin;
-  const { cib } = await queryCib(session);
-  const installed = orThrow(findLocked(cib, name, kind));
-  const version = versionOf(signed, offer);
-  const grants = keepWithheld(installed, grantsWithout(version.permissions, without, name));
-  let review: Review = { name, candidate: { offer, bundle }, installed, grants, warnings: [] };
-  if (installed.current.sha512 !== offer.sha512) {
-    review = { ...review, olderNodes: await checkOlderNodes(session, offer.plugin, bundle.bytes, options) };
-    // Fail before the trial, which may take long.
-    if (approve === undefined) await requireApproval(approve, review);
-    const trial = await runTrial(session, installed, version, { shadowMs: canaryMs });
-    if (!trial.good && !force) throw new ReviewError("plugin-unproven", formatFailure(trial), { ...review, trial });
-    const warnings = withdrawalWarnings(installed, { ...version, grants }, usersOf(cib, kind, name));
-    review = { ...review, trial, warnings: trial.good ? warnings : [...warnings, forceWarning(kind)] };
-    await requireApproval(approve, review);
-    // A node that joined during the trial or the approval has not tested the new version.
-    if (!force && (await hasNewMembers(session, trial)))
-      refuseFailed(await runTrial(session, installed, version, { shadowMs: 0 }));
-  }
-  const entry = { ...version, ...(force ? ({ unproven: true } as const) : {}), grants };
-  return {
-    ...(await commit(session, options, (now) => updatePluginEdits(now, kind, name, entry), review.warnings)),
-    review,
-  };
+  return carryOut(session, await proposeUpdate(session, await offered(session, signed), options), options);
 }
 
 /** Sets the grants of an installed plugin, or installs a drop-in. A drop-in replaces installed code only with `update`. */
@@ -141,7 +95,8 @@ export async function approvePlugin(
   name: string,
   options: PluginOptions & { readonly update?: boolean } = {},
 ): Promise<PluginResult> {
-  const installed = findLocked((await queryCib(session)).cib, name, options.kind);
+  const { cib } = await queryCib(session);
+  const installed = findLocked(cib, name, options.kind);
   const isNew = "refused" in installed && installed.code === undefined;
   const dropIn = isNew || options.update ? await findDropIn(session, name, options.kind) : undefined;
   if (dropIn === undefined && options.update)
@@ -153,19 +108,10 @@ export async function approvePlugin(
     return commit(session, options, () => plan([], dropIn.text));
   if (dropIn !== undefined && dropIn.state !== "approved" && (isNew || dropIn.state !== "pending"))
     return (isNew ? addPlugin : updatePlugin)(session, await fetchDropIn(session, dropIn), options);
-  return setGrants(session, orThrow(installed), options);
-}
 
-async function setGrants(session: Session, installed: LockedPlugin, options: PluginOptions): Promise<PluginResult> {
-  const { kind, name, current } = installed;
-  const grants = grantsWithout(current.permissions, options.without ?? [], name);
-  const users = usersOf((await queryCib(session)).cib, kind, name);
-  const review = { name, installed, grants, warnings: withdrawalWarnings(installed, { ...current, grants }, users) };
-  await requireApproval(options.approve, review);
-  return {
-    ...(await commit(session, options, (now) => approvePluginEdits(now, name, grants, kind), review.warnings)),
-    review,
-  };
+  const locked = orThrow(installed);
+  const grants = grantsWithout(locked.current.permissions, options.without ?? [], name);
+  return carryOut(session, proposeGrants(cib, locked, grants), options);
 }
 
 /** Returns to the version before the last update. `force` skips the trial. */
@@ -174,10 +120,35 @@ export async function rollbackPlugin(
   name: string,
   options: PluginOptions & { readonly force?: boolean } = {},
 ): Promise<PluginResult> {
-  const installed = orThrow(findLocked((await queryCib(session)).cib, name, options.kind));
-  if (!options.force) await checkRollback(session, installed);
+  const { cib } = await queryCib(session);
+  const installed = orThrow(findLocked(cib, name, options.kind));
+  const parameters = await rollbackChanges(session, cib, installed);
+
+  const failure = options.force ? undefined : await checkRollback(session, installed);
+  if (failure !== undefined) {
+    const isRenamed = parameters?.some(({ change, affected }) => change === "renamed" && affected.length > 0);
+    const hint = isRenamed ? ` To go back to the earlier names: systole plugin rename-parameters ${name} --revert` : "";
+    const review = { name, grants: installed.previous?.grants ?? {}, parameters, warnings: [] };
+    throw new ReviewError("plugin-unproven", `${failure}${hint}`, review);
+  }
+
   const warnings = options.force ? [forceWarning(installed.kind)] : [];
-  return commit(session, options, (cib) => rollbackPluginEdits(cib, name, options.kind), warnings);
+  const result = await commit(session, options, (now) => rollbackPluginEdits(now, name, options.kind), warnings);
+  return { ...result, ...given({ parameters }) };
+}
+
+async function rollbackChanges(
+  session: Session,
+  cib: Element,
+  installed: LockedPlugin,
+): Promise<ParameterChange[] | undefined> {
+  const { name, current, previous } = installed;
+  if (previous === undefined) return undefined;
+
+  const [before, after] = await Promise.all(
+    [current, previous].map(({ sha512 }) => describeVersion(session, name, sha512)),
+  );
+  return before && after && changesInUse(cib, installed, before.parameters, after.parameters);
 }
 
 export async function removePlugin(session: Session, name: string, options: PluginOptions = {}): Promise<PluginResult> {

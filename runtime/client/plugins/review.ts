@@ -4,6 +4,7 @@ import type { LockedPlugin, PermissionPatterns } from "../../model/records/plugi
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { PluginBundle } from "./bundle.ts";
 import type { Offer } from "./offer.ts";
+import type { ParameterChange } from "./parameter-changes.ts";
 import type { Trial } from "./trial.ts";
 
 export interface Review {
@@ -14,6 +15,8 @@ export interface Review {
   readonly installed?: LockedPlugin;
   /** The permissions that an approval grants. */
   readonly grants: PermissionPatterns;
+  /** For new code: how its parameters differ. Absent if the installed version cannot be loaded. */
+  readonly parameters?: readonly ParameterChange[] | undefined;
   /** A note about members that run an older release. */
   readonly olderNodes?: string | undefined;
   readonly trial?: Trial;

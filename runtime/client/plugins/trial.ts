@@ -1,14 +1,19 @@
 // Runs a plugin version beside the installed one on all nodes before the cluster switches to it.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
-import { PURPOSE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
+import { LIFECYCLE_FEATURE_LEVEL, PURPOSE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 
 /** In addition to the canary period. */
 export const TRIAL_TIMEOUT_MS = 120_000;
+
+/** A node fetches and compares a version before it switches, and retries every few seconds. */
+const ACTIVATION_TIMEOUT_MS = 60_000;
+const ACTIVATION_POLL_MS = 200;
 
 export type Trial = ApiResult<"plugin-prove">;
 type PluginName = Pick<LockedPlugin, "kind" | "name">;
@@ -41,9 +46,29 @@ export async function checkAddition(connection: Connection, plugin: PluginName, 
   if (nodes.length > 0 || !trial.nodes.some(({ state }) => state === "silent")) refuseFailed({ ...trial, nodes });
 }
 
-export async function checkRollback(connection: Connection, plugin: LockedPlugin): Promise<void> {
-  if (plugin.previous === undefined || !knowsPurposes(connection)) return;
-  refuseFailed(await runTrial(connection, plugin, plugin.previous, { shadowMs: 0, purpose: "rollback" }));
+/** Resolves to the reason if the previous version fails the test. */
+export async function checkRollback(connection: Connection, plugin: LockedPlugin): Promise<string | undefined> {
+  if (plugin.previous === undefined || !knowsPurposes(connection)) return undefined;
+  const trial = await runTrial(connection, plugin, plugin.previous, { shadowMs: 0, purpose: "rollback" });
+  return trial.good ? undefined : formatFailure(trial);
+}
+
+/** Waits until each member has switched to this version. Before that, a start with a new parameter could reach the version that lacks it. */
+export async function requireActive(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
+  if ((connection.hello.featureLevel ?? 1) < LIFECYCLE_FEATURE_LEVEL || version.grants === undefined) return;
+
+  const endMs = performance.now() + ACTIVATION_TIMEOUT_MS;
+  for (;;) {
+    const { good, text, nodes } = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "active" });
+    if (good) return;
+
+    if (performance.now() >= endMs) {
+      const others = nodes.filter(({ state }) => state !== "absent").map((one) => `On ${one.node}: ${one.text}`);
+      const details = [`On ${connection.hello.node}: ${text}`, ...others];
+      throw refused("plugin-unproven", `Not all nodes use the cluster's version of ${plugin.name}.`, details);
+    }
+    await sleep(ACTIVATION_POLL_MS);
+  }
 }
 
 function knowsPurposes({ hello }: Connection): boolean {

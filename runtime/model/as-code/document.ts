@@ -31,11 +31,25 @@ const common = {
   at: Type.Optional(Type.String({ pattern: "^\\d+:\\d+$" })),
 };
 
+const pinSchema = Type.Object(
+  {
+    name: Type.String(),
+    /** Not checked here: the error for a missing or wrong digest names the right one. */
+    sha512: Type.Optional(Type.String()),
+    from: Type.Optional(Type.String({ minLength: 1, maxLength: 512 })),
+    without: Type.Optional(Type.Array(Type.String())),
+    signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 15 })),
+    at: common.at,
+  },
+  closed,
+);
+
 const serviceSchema = Type.Object(
   {
     kind: Type.Union([Type.Literal("resource"), Type.Literal("fence-device")]),
     ...common,
     agent: Type.String(),
+    plugin: Type.Optional(Type.Unknown()),
     parameters: values,
     monitor: Type.Optional(Type.Union([Type.String(), Type.Literal(false)])),
     timeouts: Type.Optional(Type.Record(Type.String(), Type.String())),
@@ -64,6 +78,7 @@ const alertSchema = Type.Object(
     kind: Type.Literal("alert"),
     ...common,
     path: Type.String(),
+    plugin: Type.Optional(Type.Unknown()),
     to: Type.Optional(Type.Array(Type.String())),
     about: Type.Optional(Type.Array(Type.Enum(ALERT_KINDS))),
     failuresOnly: Type.Optional(Type.Boolean()),
@@ -77,6 +92,7 @@ const nodeSchema = Type.Object({ attributes: Type.Optional(values), utilization:
 const clusterSchema = Type.Object(
   {
     kind: Type.Literal("cluster"),
+    plugins: Type.Optional(parts),
     resources: Type.Optional(parts),
     constraints: Type.Optional(parts),
     alerts: Type.Optional(parts),
@@ -89,6 +105,7 @@ const clusterSchema = Type.Object(
 );
 
 export type Values = Static<typeof values>;
+export type Pin = Static<typeof pinSchema>;
 /** A resource or a fence device. */
 export type Service = Omit<Static<typeof serviceSchema>, "more"> & { readonly more: readonly Part[] };
 /** A group or a clone. */
@@ -102,6 +119,8 @@ export type Part = Service | Collection | RawElement | Alert;
 
 type Cluster = Static<typeof clusterSchema>;
 export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults" | "nodes"> {
+  /** Those that are listed or used, each once. Absent if the file says nothing of plugins. */
+  readonly plugins?: readonly Pin[];
   readonly resources: readonly Part[];
   /** Text, or raw elements for constraints that have no text form. */
   readonly constraints: readonly (string | Part)[];
@@ -113,6 +132,7 @@ const checkService = Compile(serviceSchema);
 const checkCollection = Compile(collectionSchema);
 const checkElement = Compile(elementSchema);
 const checkAlert = Compile(alertSchema);
+const checkPin = Compile(pinSchema);
 const checkCluster = Compile(clusterSchema);
 
 const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluster({ ... })";
@@ -122,7 +142,7 @@ export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new ConfigFileError(NOT_A_CLUSTER);
   if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
   const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
-  return {
+  const document = {
     ...(properties === undefined ? {} : { properties }),
     ...(defaults === undefined ? {} : { defaults }),
     ...(nodes === undefined ? {} : { nodes }),
@@ -131,6 +151,26 @@ export function readDocument(exported: unknown): ClusterDocument {
     constraints: constraints.map((one) => (typeof one === "string" ? one : readPart(one))),
     more: more.map(readPart),
   };
+
+  const used = [...document.resources, ...(document.alerts ?? []), ...document.more].flatMap(pinsBelow);
+  if (exported.plugins === undefined && used.length === 0) return document;
+  const pins = [...(exported.plugins ?? []), ...used].map(readPin);
+  return { ...document, plugins: [...new Map(pins.map((pin) => [JSON.stringify({ ...pin, at: "" }), pin])).values()] };
+}
+
+function pinsBelow(part: Part): unknown[] {
+  if (part.kind === "element") return part.children.flatMap(pinsBelow);
+  if ("members" in part) return [...part.members, ...part.more].flatMap(pinsBelow);
+  return part.plugin === undefined ? [] : [part.plugin];
+}
+
+function readPin(pin: unknown): Pin {
+  if (checkPin.Check(pin)) return pin;
+  if (isRecord(pin) && typeof pin["name"] === "string")
+    throw schemaError(`plugin "${pin["name"]}"`, pin, pinSchema, checkPin);
+  throw new ConfigFileError(
+    `${JSON.stringify(pin)?.slice(0, 80)} is not a plugin. Write: plugin(NAME, { from, sha512 })`,
+  );
 }
 
 function readPart(part: unknown): Part {
@@ -157,7 +197,7 @@ function schemaError(
   check: { Errors(value: unknown): readonly [boolean, readonly { instancePath: string; message: string }[]] },
 ): ConfigFileError {
   const at = typeof given["at"] === "string" ? given["at"] : undefined;
-  const known = Object.keys(schema.properties).filter((name) => !["kind", "at"].includes(name));
+  const known = Object.keys(schema.properties).filter((name) => !["kind", "at", "plugin"].includes(name));
   const stray = Object.keys(given).find((name) => !Object.hasOwn(schema.properties, name));
   if (stray !== undefined) {
     const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;

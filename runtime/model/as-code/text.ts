@@ -146,7 +146,10 @@ class Writer {
 export function fileText(document: ClusterDocument, opening: readonly string[]): string {
   const writer = new Writer();
   const { properties = {}, defaults = {}, nodes = {}, resources, constraints, alerts = [], more } = document;
+  const pins = (document.plugins ?? []).map(({ name, ...pin }) => call("plugin", [data(name), data(pin)]));
+  if (pins.length > 0) writer.used.add("plugin");
   const content = members({
+    plugins: list(pins),
     properties: data(properties),
     defaults: data(defaults),
     nodes: data(nodes),

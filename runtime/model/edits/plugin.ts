@@ -1,5 +1,6 @@
 // Edits of the plugin lock: add, update, approve, roll back, remove.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { CRM_CONFIG } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
@@ -16,6 +17,7 @@ import {
   patternsOf,
   readPluginLock,
 } from "../records/plugin-lock.ts";
+import { type AgentVersion, nextRecordValue, PARAMETERS_PREFIX } from "../records/renamed-parameters.ts";
 import { deleteOption, type OptionTarget, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
 
@@ -45,6 +47,23 @@ function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly
     edits.length === 0 ? `Nothing to change: ${summary.charAt(0).toLowerCase()}${summary.slice(1)}` : summary,
     notes,
   );
+}
+
+/** Adds the record of an agent's parameters to a change of its entry. A rollback keeps the record: it says how the two versions relate. */
+export function withParameterRecord(
+  cib: Element,
+  change: EditResult,
+  plugin: AgentVersion & { readonly kind: string },
+  added: readonly string[] = [],
+): EditResult {
+  if ("refused" in change || change.edits.length === 0 || plugin.kind !== "resource-agent") return change;
+  const edited = applyEdits(cib, change.edits);
+  if (!edited.ok) return { refused: edited.reason, code: edited.code };
+
+  const [target, property] = [optionTarget(edited.cib), `${PARAMETERS_PREFIX}${plugin.name}`];
+  const value = nextRecordValue(cib, plugin, added);
+  const edits = value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
+  return { ...change, edits: [...change.edits, ...edits] };
 }
 
 /** `kind` is needed only if the name is ambiguous. */
@@ -149,8 +168,12 @@ export function removePluginEdits(
       refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be stopped or monitored without it. Delete ${users.length === 1 ? "that" : "those"} first.`,
     };
   }
+  const properties = [
+    lockProperty(known.kind, name),
+    ...(known.kind === "resource-agent" ? [`${PARAMETERS_PREFIX}${name}`] : []),
+  ];
   return plan(
-    deleteOption(optionTarget(cib), lockProperty(known.kind, name)),
+    properties.flatMap((property) => deleteOption(optionTarget(cib), property)),
     `The ${known.kind} ${name} is removed from the cluster.`,
   );
 }

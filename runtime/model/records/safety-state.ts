@@ -11,6 +11,7 @@ import { hasServices } from "../watchdog.ts";
 import { NOTES } from "./cluster-stop.ts";
 import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
 import { LOCK_PREFIX } from "./plugin-lock.ts";
+import { PARAMETERS_PREFIX } from "./renamed-parameters.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
 
 /** One kind of safety state: a cluster property or a permanent node attribute. */
@@ -56,6 +57,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
   { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
   PLUGIN_LOCK,
+  // Without it, a service whose parameters were renamed since its start would restart.
+  { of: "cluster", name: PARAMETERS_PREFIX, fromBackup: true },
   // services/validation.ts checks each step of these two.
   { of: "cluster", name: "systole-voters", fromBackup: true },
   { of: "cluster", name: "systole-arbiter", fromBackup: true },

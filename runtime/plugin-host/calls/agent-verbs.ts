@@ -3,8 +3,10 @@
 import { actionPath } from "../../../sdk/agent-traits.ts";
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
+import { renamesOf } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { notificationOf } from "../../services/notifications.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
@@ -113,8 +115,9 @@ function cloneRefusal(
 ): string | undefined {
   if (exclusive === undefined) return undefined;
   const defaults = new Map(describeParameters(schema).map((parameter) => [parameter.name, parameter.default]));
+  const written = withCurrentNames(parameters, renamesOf(schema));
   const isExempt = Object.entries(exclusive.unless ?? {}).some(([name, values]) => {
-    const value = parameters[name] ?? defaults.get(name);
+    const value = written[name] ?? defaults.get(name);
     return value !== undefined && values.includes(value);
   });
   return isExempt ? undefined : exclusive.reason;

@@ -1,6 +1,8 @@
 // Finds the BMCs that a device call uses, and queues it for them (bmc-queue.ts). Plugins declare their BMC; fence agents have it in `ip`.
 
+import { renamesOf } from "../../../sdk/parameters.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { deviceActionLimit } from "../../services/fencer/devices.ts";
 import type { DeviceUse } from "../../services/fencer/types.ts";
@@ -84,6 +86,9 @@ export class Bmcs {
     if (!type.startsWith(PREFIX)) return [];
     const loaded = await this.#plugins.load("fence-device", type.slice(PREFIX.length), lifetime).catch(() => undefined);
     const parameter = loaded?.manifest.device?.bmcParameter;
-    return parameter === undefined ? [] : bmcsOfPlugin(call, parameter);
+    if (loaded === undefined || parameter === undefined) return [];
+
+    const parameters = withCurrentNames(call.device.parameters, renamesOf(loaded.manifest.parameters));
+    return bmcsOfPlugin({ ...call, device: { ...call.device, parameters } }, parameter);
   }
 }

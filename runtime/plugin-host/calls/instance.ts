@@ -3,6 +3,7 @@
 import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../sdk/mod.ts";
+import { withFormerNames } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
@@ -163,7 +164,7 @@ export function bindInstance(
   const onDenied = throttleDenials((text, code) =>
     deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
   );
-  const placeholders = { ...values, ...more, node: deps.nodeName, resource };
+  const placeholders = { ...withFormerNames(plugin.parameters, values), ...more, node: deps.nodeName, resource };
   if (grantsUrl(permissions, placeholders)) deps.onNetworkUser?.();
   const { onUse: audit } = deps;
   let sideEffects = 0;

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { restartParameters } from "../../../sdk/agent-traits.ts";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { renamesOf } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
@@ -133,6 +134,7 @@ export class PluginAgents {
         this.#deps.onAttribute(promotionAttribute(id), null);
       attempt = {
         ...result,
+        ...(call.verb === "reload" && { renames: renamesOf(manifest.parameters) }),
         ...(manifest.functions.includes("watch") && { listWatches }),
         ...given({ changed: configured && (await changedNames(id, instance, manifest, configured, this.#deps)) }),
       };

@@ -11,6 +11,12 @@ export interface ParameterDescription {
   readonly required: boolean;
   /** As it would be written in the CIB. */
   readonly default?: string;
+  /** The restrictions of its value, such as `minimum 1, maximum 65535`. */
+  readonly limits?: string;
+  /** It is a former name of this parameter. */
+  readonly renamedTo?: string;
+  /** What to do instead of using it. */
+  readonly deprecated?: string;
 }
 
 /**

@@ -3,6 +3,7 @@
 import { type TObject, Object as TypeObject } from "typebox";
 import { type AgentTraits, readAgentTraits } from "../../../sdk/agent-traits.ts";
 import type { Permissions, Plugin, PluginKind, TransportSpec } from "../../../sdk/mod.ts";
+import { renamesOf } from "../../../sdk/parameters.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
@@ -96,11 +97,18 @@ export function strayTimeout({ kind, name, timeouts }: Manifest): string | undef
   return `The ${kind} ${name} has no function "${stray}" that timeouts could be about.${hint}`;
 }
 
-/** Finds reserved names, and defaults that violate their schema. */
+/** With repetitions, which `renamesOf` would hide. */
+function formerNames({ properties }: TObject): string[] {
+  return Object.entries(properties).flatMap(([name, schema]) => [...renamesOf(TypeObject({ [name]: schema })).keys()]);
+}
+
+/** Finds ambiguous and reserved names, and defaults that violate their schema. */
 function parameterProblem(parameters: TObject): string | undefined {
-  const reserved = Object.keys(parameters.properties).find(
-    (name) => name.startsWith("pcmk_") || name.startsWith("CRM_meta_"),
-  );
+  const names = [...Object.keys(parameters.properties), ...formerNames(parameters)];
+  const doubled = names.find((name, at) => names.indexOf(name) !== at);
+  if (doubled !== undefined) return `${doubled} is a former name of one parameter, and also a name of another`;
+
+  const reserved = names.find((name) => name.startsWith("pcmk_") || name.startsWith("CRM_meta_"));
   if (reserved !== undefined) return `parameters.${reserved} has a name that belongs to the cluster`;
   for (const [name, property] of Object.entries(parameters.properties)) {
     const preset: unknown = Object.entries(property).find(([key]) => key === "default")?.[1];
@@ -158,7 +166,11 @@ function readContract(
   const parameters = rebuildParameters(spec["parameters"]);
   const problem = parameterProblem(parameters);
   if (problem !== undefined) throw new Error(problem);
-  const known = new Set<string>([...Object.keys(parameters.properties), ...KINDS[kind].placeholders]);
+  const known = new Set<string>([
+    ...Object.keys(parameters.properties),
+    ...formerNames(parameters),
+    ...KINDS[kind].placeholders,
+  ]);
   const permissions = spec["permissions"] ?? {};
   const wrong = permissionProblem(permissions, known);
   if (wrong !== undefined) throw new Error(wrong);

@@ -8,10 +8,12 @@ const MAXIMUM_PROPERTIES = 256;
 const MAXIMUM_PATTERN_LENGTH = 1_000;
 
 /** Allowed keywords besides the structural ones. */
-const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "any">> = {
+const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "list" | "any">> = {
   title: "string",
   description: "string",
   systole: "string",
+  renamedFrom: "list",
+  deprecated: "string",
   format: "string",
   pattern: "string",
   default: "any",
@@ -51,7 +53,8 @@ function optionsOf(schema: Plain, where: string): Record<string, unknown> {
     if (FORM.has(name)) continue;
     const wanted = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
     if (wanted === undefined) throw new SchemaProblem(`${where} has ${name}, which the SDK does not support`);
-    if (wanted !== "any" && typeof value !== wanted) throw new SchemaProblem(`${where}.${name} must be a ${wanted}`);
+    const type = Array.isArray(value) && value.every((one) => typeof one === "string") ? "list" : typeof value;
+    if (wanted !== "any" && type !== wanted) throw new SchemaProblem(`${where}.${name} must be a ${wanted}`);
     options[name] = value;
   }
   if (typeof options["pattern"] === "string") checkPattern(options["pattern"], where);

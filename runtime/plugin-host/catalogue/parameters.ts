@@ -2,6 +2,9 @@
 
 import { Partial as PartialType, type TObject, type TSchema } from "typebox";
 import { Value } from "typebox/value";
+import { MAXIMUM_DURATION_MS, renamesOf } from "../../../sdk/parameters.ts";
+import { given as defined } from "../../kernel/objects.ts";
+import { doubledNames, withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { stopSignal } from "../capabilities/signals.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { ParameterDescription } from "./description.ts";
@@ -149,7 +152,16 @@ function allowedValues(schema: TSchema): readonly string[] | undefined {
  * `who` begins the error message: `web (ocf:systole:process)`. Non-strings, as in a transport's JSON, are not parsed. Throws PluginError
  * `plugin-parameters`.
  */
-export function readParameters(schema: TObject, given: Readonly<Record<string, unknown>>, who: string): ReadParameters {
+export function readParameters(
+  schema: TObject,
+  written: Readonly<Record<string, unknown>>,
+  who: string,
+): ReadParameters {
+  const renames = renamesOf(schema);
+  const doubled = doubledNames(Object.keys(written), renames);
+  if (doubled !== undefined) throw new PluginError("plugin-parameters", `${who}: ${doubledText(doubled)}`);
+
+  const given = withCurrentNames(written, renames);
   const known = Object.entries(schema.properties);
   const unknown = Object.keys(given).filter((name) => !Object.hasOwn(schema.properties, name));
   if (unknown.length > 0) {
@@ -175,9 +187,13 @@ export function readParameters(schema: TObject, given: Readonly<Record<string, u
   return { values: Object.freeze({ ...values }), secrets };
 }
 
+export function doubledText(names: readonly string[]): string {
+  return `${names.join(" and ")} are names of the same parameter. Set only one of them.`;
+}
+
 /** Lenient variant for stopping a resource: invalid parameters are replaced by their defaults. Never throws. */
 export function readUsableParameters(schema: TObject, given: Readonly<Record<string, unknown>>): ReadParameters {
-  const usable = Object.entries(given).filter(([name, value]) => {
+  const usable = Object.entries(withCurrentNames(given, renamesOf(schema))).filter(([name, value]) => {
     const property = Object.hasOwn(schema.properties, name) ? schema.properties[name] : undefined;
     if (property === undefined) return false;
     return Value.Check(withBoundedPatterns(property), typeof value === "string" ? readValue(property, value) : value);
@@ -198,7 +214,9 @@ function valueProblem(name: string, property: TSchema, value: unknown): string |
   return `parameter ${name} ${expectation(property, value, error?.message ?? "is not valid")}`;
 }
 
-export function missingParameters(schema: TObject, given: ReadonlySet<string>): string[] {
+export function missingParameters(schema: TObject, written: ReadonlySet<string>): string[] {
+  const renames = renamesOf(schema);
+  const given = new Set([...written].map((name) => renames.get(name) ?? name));
   const hasDefault = (name: string): boolean => member(schema.properties[name] ?? {}, "default") !== undefined;
   return [...requiredNames(schema)].filter((name) => !given.has(name) && !hasDefault(name)).sort();
 }
@@ -222,20 +240,49 @@ function valueProblems(schema: TObject, values: Readonly<Record<string, unknown>
   return found;
 }
 
+/** Each parameter is followed by its former names. */
 export function describeParameters(schema: TObject): ParameterDescription[] {
   const required = requiredNames(schema);
-  return Object.entries(schema.properties).map(([name, property]) => {
-    const preset = member(property, "default");
-    const type =
-      allowedValues(property)?.join("|") ?? (text(member(property, "systole")) || text(member(property, "type")));
-    return {
-      name,
-      description: text(member(property, "description")),
-      type: type === "" ? "string" : type,
-      required: required.has(name) && preset === undefined,
-      ...(preset === undefined || type === "secret" ? {} : { default: formatDefault(type, preset) }),
-    };
+  const renames = [...renamesOf(schema)];
+  return Object.entries(schema.properties).flatMap(([name, property]) => {
+    const current = describeParameter(name, property, required.has(name));
+    const description = `Deprecated: the former name of ${name}.`;
+    const former = renames.filter(([, to]) => to === name);
+    return [
+      current,
+      ...former.map(([old]) => ({ name: old, description, type: current.type, required: false, renamedTo: name })),
+    ];
   });
+}
+
+function describeParameter(name: string, property: TSchema, isRequired: boolean): ParameterDescription {
+  const preset = member(property, "default");
+  const type =
+    allowedValues(property)?.join("|") ?? (text(member(property, "systole")) || text(member(property, "type")));
+  const [description, deprecated] = [text(member(property, "description")), text(member(property, "deprecated"))];
+  return {
+    name,
+    description: deprecated === "" ? description : `${description} (Deprecated: ${deprecated})`.trimStart(),
+    type: type === "" ? "string" : type,
+    required: isRequired && preset === undefined,
+    ...(preset === undefined || type === "secret" ? {} : { default: formatDefault(type, preset) }),
+    ...defined({ limits: limitsOf(property, type) || undefined, deprecated: deprecated || undefined }),
+  };
+}
+
+const LIMITS = [
+  ...["minimum", "exclusiveMinimum", "maximum", "exclusiveMaximum", "multipleOf"],
+  ...["minLength", "maxLength", "pattern", "format", "minItems", "maxItems", "uniqueItems"],
+];
+
+/** The bounds that every duration has are left out. */
+function limitsOf(property: TSchema, type: string): string {
+  const clauses = LIMITS.flatMap((keyword) => {
+    const value = member(property, keyword);
+    const isImplied = type === "duration" && (value === 0 || value === MAXIMUM_DURATION_MS);
+    return value === undefined || isImplied ? [] : [`${keyword} ${formatDefault(type, value)}`];
+  });
+  return clauses.join(", ");
 }
 
 function formatDefault(type: string, preset: unknown): string {

@@ -1,5 +1,6 @@
 // Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would stop and start nowhere.
 
+import { renamesOf } from "../../../sdk/parameters.ts";
 import type { AgentMetadata } from "../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
@@ -9,6 +10,7 @@ import { agentOf, readParameters, readResource } from "../../model/cib/resources
 import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../model/clone-requirements.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { type Place, type Problem, Problems } from "../../model/validate/problem.ts";
 import { type Found, foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
@@ -17,6 +19,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { OcfName } from "../classes/installed-ocf-agents.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterProblem } from "./agent-schema.ts";
+import { checkDeprecations } from "./deprecation-check.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
 import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
@@ -25,6 +28,11 @@ import { needsPacemaker, replacementOf } from "./replacements.ts";
 
 /** Resolves to a plugin's manifest, or to the reason why there is none. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
+
+export function preferring(candidates: readonly Manifest[], lookup: Lookup): Lookup {
+  return async (wanted) =>
+    candidates.find(({ kind, name }) => kind === wanted.kind && name === wanted.name) ?? lookup(wanted);
+}
 
 /** Resolves to an installed OCF agent's metadata, or to the reason why it cannot run. */
 export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
@@ -72,11 +80,16 @@ export async function checkUse(
     await checkPrimitive(found, cib, { lookup, installed, transport }, checking);
   }
   await checkFenceAgents(cib, fenceAgents, checking);
-  for (const { element, place } of foundNamed(survey, "alert")) {
+  for (const found of foundNamed(survey, "alert")) {
+    const { element, place } = found;
     await pace();
     const name = KINDS.alert.usedBy(element);
     const manifest = name === undefined ? undefined : await lookup({ kind: "alert", name });
     if (typeof manifest === "string") problems.add("warning", "plugin-missing", place, manifest);
+    else if (manifest !== undefined) {
+      const recipients = childrenNamed(element, "recipient").map((recipient) => ({ element: recipient }));
+      checkDeprecations(found, [found, ...recipients], manifest, checking);
+    }
   }
   return problems.list();
 }
@@ -141,6 +154,7 @@ async function checkPrimitive(
     return;
   }
   await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
+  checkDeprecations(found, owners, manifest, checking);
   if (kind !== "resource-agent") return;
   for (const owner of owners) await checkOperations(owner, agent, checking);
   checkClone(found, cib, manifest, problems);
@@ -179,10 +193,13 @@ function checkClone({ element, place }: Found, cib: Element, manifest: Manifest,
   );
   const byNode = [...(parametersByNode(cib, moment, cloned.primitive)?.values() ?? [])];
   const written = byNode.length > 0 ? byNode : [readParameters(cloned.primitive, configuration.input)];
+  const renames = renamesOf(manifest.parameters);
   const refusal = exclusiveProblem(
     cloned,
     exclusive,
-    written.map((values) => new Map([...defaults, ...values])),
+    written.map(
+      (values) => new Map([...defaults, ...Object.entries(withCurrentNames(Object.fromEntries(values), renames))]),
+    ),
   );
   if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
 }
@@ -231,10 +248,12 @@ function foreignText(agent: string, hint: string | undefined): string {
 }
 
 function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): DeclaredParameters {
+  const renames = renamesOf(parameters);
   return {
     reference: referenceOf(kind, own),
     severity: "error",
     names: Object.keys(parameters.properties),
+    canonical: (name) => renames.get(name) ?? name,
     isOther: (name) => kind === "fence-device" && (name.startsWith("pcmk_") || name === "priority"),
     complaint: (name, value) => parameterProblem(parameters, name, value),
     missing: (given) => missingParameters(parameters, given),

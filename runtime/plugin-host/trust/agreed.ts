@@ -212,6 +212,10 @@ export class AgreedPlugins implements PluginTrust {
     });
   }
 
+  get versions(): PluginTrust["versions"] {
+    return this.#candidates;
+  }
+
   offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
     return this.#candidates.offer(bytes, signatures);
   }
@@ -219,6 +223,16 @@ export class AgreedPlugins implements PluginTrust {
   async prove(request: ProofRequest): Promise<PluginProof> {
     const { kind, name } = request;
     const agreed = this.#plugins.get(keyOf(kind, name));
+    if (request.purpose === "active") {
+      await agreed?.work;
+      const good = agreed?.present?.version.sha512 === request.sha512;
+      return {
+        good,
+        text: good ? "it is in use." : (agreed?.problem?.message ?? "it is not in use yet."),
+        comparisons: [],
+      };
+    }
+
     const { own } = this.#options;
     const objection = await own.objection(request);
     if (objection !== undefined)

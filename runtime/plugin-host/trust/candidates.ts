@@ -1,8 +1,9 @@
 // Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed again.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
+import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
-import type { Trust } from "../catalogue/description.ts";
+import type { PluginDescription, Trust } from "../catalogue/description.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
 import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
@@ -14,6 +15,8 @@ import type { Probes } from "./probes.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginOffer, PluginProof, ProofRequest } from "./types.ts";
+
+const MAX_CACHED_MANIFESTS = 64;
 
 export interface CandidateOptions {
   readonly nodeName: string;
@@ -37,6 +40,8 @@ export interface Baseline {
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
+  /** By digest. */
+  readonly #manifests = new Map<string, Manifest>();
 
   /** `known` records each version that passed. */
   constructor(options: CandidateOptions, known: KnownVersions) {
@@ -55,6 +60,23 @@ export class Candidates {
     const { manifest, pluginProcess } = await this.#options.start(source);
     await pluginProcess.close();
     return manifest;
+  }
+
+  /** Of a bundle that was offered, or that the lock names. Throws PluginError. */
+  async manifestOf(sha512: string): Promise<Manifest> {
+    const known = this.#manifests.get(sha512);
+    if (known !== undefined) return known;
+
+    const shown = "That version of the plugin";
+    const manifest = await this.readManifest(await this.source(shown, await this.bytesOf(shown, { sha512 })));
+    setBounded(this.#manifests, sha512, manifest, MAX_CACHED_MANIFESTS);
+    return manifest;
+  }
+
+  async describe(sha512: string): Promise<PluginDescription> {
+    const manifest = await this.manifestOf(sha512);
+    const { kind, name } = manifest;
+    return describePlugin({ origin: "agreed", file: sha512, kind, name, trust: this.#options.trust, manifest });
   }
 
   /** From this node's store, or another node's. Throws PluginError. */
@@ -80,16 +102,8 @@ export class Candidates {
     const manifest = await this.readManifest(source);
     const stray = strayTimeout(manifest);
     if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
-    const { trust } = this.#options;
     const sha512 = this.#options.store.write(bytes);
-    const found = {
-      origin: "agreed",
-      file: sha512,
-      kind: manifest.kind,
-      name: manifest.name,
-      trust,
-      manifest,
-    } as const;
+    setBounded(this.#manifests, sha512, manifest, MAX_CACHED_MANIFESTS);
     const { problem, ...judged } = verifySignatures(
       `The ${manifest.kind} ${manifest.name}`,
       sha512,
@@ -98,7 +112,7 @@ export class Candidates {
     );
     const { policy } = this.#options.rules;
     const signature = { ...judged, policy, ...(problem === undefined ? {} : { problem: problem.message }) };
-    return { sha512, plugin: describePlugin(found), signature };
+    return { sha512, plugin: await this.describe(sha512), signature };
   }
 
   /** Tests whether the bundle starts here and can replace `before`, which is undefined if no version is usable. */

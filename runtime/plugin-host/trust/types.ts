@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { PluginDescription } from "../catalogue/description.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
 
 /** This node's description of a bundle that is proposed for the lock. */
 export interface PluginOffer {
@@ -55,9 +56,9 @@ export interface ProofRequest {
   readonly shadowMs: number;
   /**
    * Default: an update. `add` compares only with a same-named plugin in the node's file. `rollback` tests only parameters, as the current version may be
-   * wrong.
+   * wrong. `active` tests nothing, and tells whether the node has switched to this version.
    */
-  readonly purpose?: "add" | "rollback";
+  readonly purpose?: "add" | "rollback" | "active";
 }
 
 /** The result of testing a new version. */
@@ -73,6 +74,11 @@ export interface PluginTrust {
   lockChanged(cib: Element): void;
   /** Checks a bundle, evaluates it without grants, and stores it. Throws PluginError. */
   offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer>;
+  /** The bundles that were offered, or that the lock names, by digest. Both throw PluginError. */
+  readonly versions: {
+    manifestOf(sha512: string): Promise<Manifest>;
+    describe(sha512: string): Promise<PluginDescription>;
+  };
   /** Undefined if this node lacks the bundle. Throws PluginError on a disk error. */
   bundle(sha512: string): Uint8Array | undefined;
   /** Verifies every plugin of the lock. */

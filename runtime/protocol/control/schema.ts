@@ -163,7 +163,14 @@ export const API = {
   },
   /** Lists the agents, devices, parameters and operations of a <configuration> that could not run on this node. */
   "cib-check": {
-    params: Type.Object({ configuration: elementSchema }, closed),
+    params: Type.Object(
+      {
+        configuration: elementSchema,
+        /** Feature level 6, for administrators: offered bundles that stand in for the plugins of their names. */
+        plugins: Type.Optional(Type.Array(sha512, { maxItems: 256 })),
+      },
+      closed,
+    ),
     result: Type.Object({ problems: Type.Array(problemSchema) }, closed),
   },
   /**
@@ -230,6 +237,8 @@ export const API = {
     params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),
     result: offerSchema,
   },
+  /** Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`. */
+  "plugin-version": { params: Type.Object({ sha512 }, closed), result: plugins },
   /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
   "plugin-verify": { params: empty, result: Type.Object({ plugins: Type.Array(verificationSchema) }, closed) },
   /** Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes nothing. */
@@ -241,8 +250,8 @@ export const API = {
         sha512,
         signatures: Type.Array(signature, { maxItems: 16 }),
         shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-        /** If set, members of an older release are skipped. */
-        purpose: Type.Optional(Type.Enum(["add", "rollback"])),
+        /** If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has switched to the bundle. */
+        purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
       },
       closed,
     ),

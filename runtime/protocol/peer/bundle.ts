@@ -8,6 +8,9 @@ import type { Immutable } from "./type-equality.ts";
 /** First feature level that knows the `purpose` of a trial. */
 export const PURPOSE_FEATURE_LEVEL = 5;
 
+/** First feature level with renamed and deprecated parameters, `plugin-version`, and the purpose `active`. */
+export const LIFECYCLE_FEATURE_LEVEL = 6;
+
 export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
 export const bundleSchema = Type.Refine(
   Type.Unsafe<Uint8Array>({}),
@@ -21,6 +24,6 @@ export const trialSchema = Type.Object({
   sha512,
   signatures: Type.Array(Type.String({ maxLength: 1_024 }), { maxItems: 16 }),
   shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-  purpose: Type.Optional(Type.Enum(["add", "rollback"])),
+  purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
 });
 export type TrialRequest = Immutable<Static<typeof trialSchema>>;

@@ -6,6 +6,7 @@
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
 import { withFailedReload } from "../../model/failed-reload.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError, OCF_OK } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
@@ -393,7 +394,9 @@ function withoutUnappliedChange(
 ): Attempt {
   if (started === undefined || attempt.outcome.outcome !== "done") return attempt;
 
-  const names = attempt.outcome.notes?.restart?.filter((name) => parameters[name] !== started.parameters[name]) ?? [];
+  const { renames = new Map() } = attempt;
+  const [wanted, running] = [withCurrentNames(parameters, renames), withCurrentNames(started.parameters, renames)];
+  const names = attempt.outcome.notes?.restart?.filter((name) => wanted[name] !== running[name]) ?? [];
   if (names.length === 0) return attempt;
   const reason = `A change of ${names.join(", ")} needs a restart.`;
   return withOutcome(attempt, { outcome: "error", code: "unimplemented", reason });

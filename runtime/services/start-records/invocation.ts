@@ -1,5 +1,6 @@
 // The contract between the dispatcher and whoever runs agents: the plugin host on a node, or a simulation.
 
+import type { Renames } from "../../../sdk/parameters.ts";
 import type { Report } from "../../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { StartRecord } from "./records.ts";
@@ -33,6 +34,8 @@ export interface Attempt {
   readonly isSecretOmitted?: boolean;
   /** The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a restart would only fail. */
   readonly changed?: readonly string[];
+  /** For a reload: the former names of the agent's parameters. */
+  readonly renames?: Renames;
 }
 
 /** Yields invocations, one at a time, and is resumed with the attempt of each. */

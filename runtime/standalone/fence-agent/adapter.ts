@@ -1,5 +1,6 @@
 // Adapts the options of a ClusterLabs fence agent to the parameters and targets of a fence device plugin.
 
+import { isRequiredByName } from "../../model/records/renamed-parameters.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { describeParameters } from "../../plugin-host/manifests.ts";
 import { type AgentOption, COMMON, type OptionValues, PLUG } from "./options.ts";
@@ -49,7 +50,9 @@ function optionOf(parameter: string): string {
 /** The adapter for a device that replaces no existing agent: its own parameters, plus the plug. */
 export function genericAdapter({ name, parameters }: Manifest): AgentAdapter {
   const described = describeParameters(parameters);
-  const options = described.map(({ name: option, type, required, default: preset, description }): AgentOption => {
+  const options = described.map((parameter): AgentOption => {
+    const { name: option, type, default: preset, description } = parameter;
+    const required = isRequiredByName(parameter, described);
     const kind = type === "boolean" || type === "integer" ? type : "string";
     const choices = type.includes("|") ? { choices: type.split("|") } : {};
     return { name: optionOf(option), type: kind, required, text: description, ...choices, ...(preset && { preset }) };

@@ -2,6 +2,8 @@
 // Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
 
 import { escapeXml } from "../../compat/xml.ts";
+import { isRequiredByName } from "../../model/records/renamed-parameters.ts";
+import type { ParameterDescription } from "../../plugin-host/contracts.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { describeParameters } from "../../plugin-host/manifests.ts";
 
@@ -23,6 +25,12 @@ export function metadataText(manifest: Manifest): string {
   if (reloadable !== undefined) more.push("reload-agent");
   const action = (one: string, extra = ""): string =>
     `    <action name="${one}" timeout="${escapeXml(timeouts[one] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
+  const parameters = describeParameters(manifest.parameters).map((parameter, _, all) =>
+    parameterText(
+      { ...parameter, required: isRequiredByName(parameter, all) },
+      reloadable?.includes(parameter.renamedTo ?? parameter.name) === true,
+    ),
+  );
   return `<?xml version="1.0"?>
 ${DOCUMENT_TYPE}
 <resource-agent name="${escapeXml(name)}">
@@ -30,9 +38,7 @@ ${DOCUMENT_TYPE}
   <longdesc lang="en">${about}</longdesc>
   <shortdesc lang="en">${about}</shortdesc>
   <parameters>
-${describeParameters(manifest.parameters)
-  .map((parameter) => parameterText(parameter, reloadable?.includes(parameter.name) === true))
-  .join("\n")}
+${parameters.join("\n")}
   </parameters>
   <actions>
 ${["start", "stop", ...more, "meta-data", "validate-all"].map((one) => action(one)).join("\n")}
@@ -42,13 +48,19 @@ ${action("monitor", ' interval="10s" depth="0"')}
 `;
 }
 
-function parameterText(
-  { name, description, type, required, default: preset }: ReturnType<typeof describeParameters>[number],
-  isReloadable: boolean,
-): string {
+function deprecationText({ renamedTo, deprecated }: ParameterDescription): string {
+  if (renamedTo !== undefined)
+    return `\n      <deprecated><replaced-with name="${escapeXml(renamedTo)}"/></deprecated>`;
+  return deprecated === undefined
+    ? ""
+    : `\n      <deprecated><desc lang="en">${escapeXml(deprecated)}</desc></deprecated>`;
+}
+
+function parameterText(parameter: ParameterDescription, isReloadable: boolean): string {
+  const { name, description, type, required, default: preset } = parameter;
   const kind = type === "integer" || type === "boolean" ? type : "string";
   const text = escapeXml(description);
-  return `    <parameter name="${escapeXml(name)}" unique="0" required="${required ? "1" : "0"}"${isReloadable ? ' reloadable="1"' : ""}>
+  return `    <parameter name="${escapeXml(name)}" unique="0" required="${required ? "1" : "0"}"${isReloadable ? ' reloadable="1"' : ""}>${deprecationText(parameter)}
       <longdesc lang="en">${text}</longdesc>
       <shortdesc lang="en">${text}</shortdesc>
       <content type="${kind}"${preset === undefined ? "" : ` default="${escapeXml(preset)}"`}/>

@@ -1,6 +1,7 @@
 // Static checks of a plugin definition.
 
 import { readAgentTraits } from "../../agent-traits.ts";
+import { renamesOf } from "../../parameters.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 import { type AnySpec, messageOf } from "./harness.ts";
@@ -43,7 +44,7 @@ function problemsOf(
   const { spec } = plugin;
   const summary: unknown = Reflect.get(spec, "summary");
   const timeouts: unknown = Reflect.get(spec, "timeouts") ?? {};
-  const known = [...Object.keys(spec.parameters.properties), ...BUILT_IN];
+  const known = [...Object.keys(spec.parameters.properties), ...renamesOf(spec.parameters).keys(), ...BUILT_IN];
   const lines = Object.values(spec.permissions ?? {}).flatMap((patterns) => (Array.isArray(patterns) ? patterns : []));
   const placeholders = lines.flatMap((line) =>
     [...String(line).matchAll(/\{([A-Za-z][\w-]*)\}/g)].map(([, name = ""]) => name),

@@ -1,6 +1,7 @@
 // Base harness of the conformance scenarios: one plugin with its fake world and its `ctx.state`.
 
 import type { TObject } from "typebox";
+import { withFormerNames } from "../../parameters.ts";
 import type { Permissions } from "../../permissions.ts";
 import type { FakeContext, FakeWorld } from "../fakes.ts";
 import { type CallResult, callPlugin } from "./caller.ts";
@@ -117,8 +118,7 @@ export class Harness {
       {
         permissions: this.#spec.permissions ?? {},
         values: {
-          ...params,
-          ...options.placeholders,
+          ...withFormerNames(this.#spec.parameters, { ...params, ...options.placeholders }),
           ...this.#placeholders,
           node: context.node,
           resource: context.resource,

@@ -310,6 +310,7 @@ export class FakeNode {
         throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${hint}`);
       },
       "plugin-offer": (params) => this.plugins.offer(params),
+      "plugin-version": ({ sha512 }) => ({ plugins: this.plugins.described.filter(({ file }) => file === sha512) }),
       "plugin-drop-ins": () => ({ dropIns: [] }),
       "plugin-drop-in": () => Promise.reject(new Error("The fake node has no drop-ins.")),
       "plugin-reload": () => Promise.reject(new Error("The fake node trusts no plugin.")),

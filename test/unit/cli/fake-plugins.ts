@@ -22,6 +22,7 @@ import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/sch
 /** The plugin trust functions of a node. */
 export class FakePlugins {
   readonly bundles = new Map<string, Uint8Array>();
+  readonly described: ApiResult<"plugin-version">["plugins"][number][] = [];
   keys: readonly TrustedKey[] = [];
   policy: SignaturePolicy = "off";
   /** The state that new versions report in a trial. */
@@ -54,6 +55,7 @@ export class FakePlugins {
         policy: this.policy,
         ...(problem === undefined ? {} : { problem: problem.message }),
       };
+      this.described.push(describePlugin(found));
       return { sha512, plugin: describePlugin(found), signature };
     } catch (error) {
       if (error instanceof PluginError) throw new SystoleError("plugin-invalid", error.message);

@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { changeVerb, commandGroup, nodeVerb, verb } from "../../options.ts";
+import { changeVerb, commandGroup, nodeVerb, previewVerb, verb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { PackFlags, SignFlags } from "./authoring.ts";
@@ -22,6 +22,7 @@ export function pluginCommand(io: CliIo): Command {
     listCommand(io),
     describeCommand(io),
     ...installCommands(io),
+    renameCommand(io),
     approveCommand(io),
     verifyCommand(io),
     permissionsCommand(io),
@@ -106,6 +107,17 @@ function installCommands(io: CliIo): Command[] {
       .option("--kind <kind>", KIND)
       .action(async (name: string, options: PluginFlags) => (await handlers()).runRemove(io, options, name)),
   ];
+}
+
+function renameCommand(io: CliIo): Command {
+  return previewVerb("rename-parameters", "replace the former names of a plugin's parameters in the configuration", [
+    "systole plugin rename-parameters my-agent --plan",
+    "systole plugin rename-parameters my-agent --revert",
+  ])
+    .argument("<name>", NAME)
+    .option("--kind <kind>", KIND)
+    .option("--revert", "go back to the names of the version before the last update, for a rollback")
+    .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runRename(io, options, name));
 }
 
 function approveCommand(io: CliIo): Command {

@@ -2,6 +2,7 @@
 
 import { canRunAnything } from "../../../../sdk/grants/interpreters.ts";
 import type { PluginBundle } from "../../../client/plugins/bundle.ts";
+import { respelled, withheldOf } from "../../../client/plugins/grants.ts";
 import type { Offer } from "../../../client/plugins/offer.ts";
 import type { Review } from "../../../client/plugins/review.ts";
 import type { Trial } from "../../../client/plugins/trial.ts";
@@ -16,6 +17,7 @@ import {
 import { isFlag } from "../../../plugin-host/manifests.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "../../render/text.ts";
+import { parameterChangeLines } from "./format-parameters.ts";
 
 /** Explains each kind of permission to operators. */
 export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
@@ -49,24 +51,47 @@ function shortDigest(sha512: string): string {
 }
 
 export function reviewLines(
-  { candidate, installed, grants, olderNodes, trial, warnings }: Review,
-  { without, canaryMs }: { readonly without: readonly string[]; readonly canaryMs: number },
+  { candidate, installed, grants, parameters, olderNodes, trial, warnings }: Review,
+  { without, canaryMs }: { readonly without?: readonly string[] | undefined; readonly canaryMs: number },
   options: RenderOptions,
 ): string[] {
-  if (candidate === undefined) return [...(installed ? grantLines(installed, grants, options) : []), ...warnings];
+  if (candidate === undefined)
+    return [
+      ...(installed ? grantLines(installed, grants, options) : parameterChangeLines(parameters, options)),
+      ...warnings,
+    ];
   const { offer, bundle } = candidate;
+  const withheld = without ?? (installed ? [] : withheldOf(offer.plugin.permissions, grants));
+  const changes = installed ? parameterChangeLines(parameters, options) : [];
   return [
     ...heading(offer, bundle, options),
     ...facts(offer, bundle, installed, options),
     "",
     ...(installed
-      ? permissionDiffLines(installed, offer, grants, options)
+      ? permissionDiffLines(respelled(installed, offer.plugin.permissions, parameters), offer, grants, options)
       : requestLines(offer.plugin.permissions, options)),
-    ...(without.length === 0 ? [] : [`Not granted: ${without.join(", ")}.`]),
+    ...(withheld.length === 0 ? [] : [`Not granted: ${withheld.join(", ")}.`]),
+    ...(changes.length === 0 ? [] : ["", ...changes]),
     ...(olderNodes === undefined ? [] : ["", olderNodes]),
     ...(trial === undefined ? [] : ["", ...trialLines(trial, canaryMs, options)]),
     ...warnings,
   ];
+}
+
+/** For --json. */
+export function reviewData({ name, candidate, installed, grants, parameters }: Review): object {
+  const requested = candidate?.offer.plugin.permissions ?? installed?.current.permissions ?? grants;
+  const before = installed && respelled(installed, requested, parameters).current.permissions;
+  return {
+    name,
+    kind: candidate?.offer.plugin.kind ?? installed?.kind,
+    sha512: candidate?.offer.sha512 ?? installed?.current.sha512,
+    version: candidate ? candidate.bundle.version : installed?.current.version,
+    installedSha512: installed?.current.sha512,
+    permissions: permissionChanges(before ?? {}, requested),
+    grants,
+    parameters,
+  };
 }
 
 function heading({ plugin }: Offer, { version }: PluginBundle, options: RenderOptions): string[] {

@@ -11,15 +11,17 @@ import {
   updatePlugin,
   verifyPlugins,
 } from "../../../client/plugins/install.ts";
-import { type Review, ReviewError } from "../../../client/plugins/review.ts";
+import { renameParameters } from "../../../client/plugins/rename.ts";
+import { type Approver, type Review, ReviewError } from "../../../client/plugins/review.ts";
 import type { Session } from "../../../client/session.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { refused, SystoleError } from "../../../os/errors.ts";
 import { askYes } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { applyOptions } from "../../run-change.ts";
+import { applyOptions, runChange } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
-import { reviewLines, verificationLines } from "./format-review.ts";
+import { parameterChangeLines } from "./format-parameters.ts";
+import { reviewData, reviewLines, verificationLines } from "./format-review.ts";
 
 /** The flags of all these commands; each has a subset. */
 export interface PluginFlags extends ChangeOptions {
@@ -31,6 +33,7 @@ export interface PluginFlags extends ChangeOptions {
   readonly pending?: true;
   readonly update?: true;
   readonly force?: true;
+  readonly revert?: true;
   readonly canary?: true;
   readonly for?: string;
 }
@@ -56,7 +59,14 @@ export async function runRollback(io: CliIo, flags: PluginFlags, name: string): 
   const { warnings, ...done } = await withApproval(io, flags, (session, options) =>
     rollbackPlugin(session, name, options),
   );
-  printResult(io, flags, done, done.summary, warnings);
+  printResult(io, flags, done, done.summary, [
+    ...parameterChangeLines(done.parameters, renderOptions(io)),
+    ...warnings,
+  ]);
+}
+
+export function runRename(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
+  return runChange(io, flags, (session) => renameParameters(session, name, flags));
 }
 
 export async function runRemove(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
@@ -94,25 +104,37 @@ function defaultQuestion({ name, candidate, installed }: Review): string {
   return candidate && installed ? `Update ${name}?` : `May ${name} do this?`;
 }
 
-/** Runs an operation whose approval comes from --yes or from a prompt. */
+/** The approval comes from --yes or from a prompt. Undefined if there is no terminal to ask. */
+export function approverOf(io: CliIo, flags: PluginFlags, question = defaultQuestion): Approver | undefined {
+  const prompt = (review: Review): Promise<boolean> => {
+    io.err(`${linesOf(io, flags, review).join("\n")}\n`);
+    return askYes(io, question(review));
+  };
+  return flags.yes ? () => true : io.inIsTerminal && !flags.json ? prompt : undefined;
+}
+
+/** Adds the review to a refusal that it explains. */
+export function withReview(io: CliIo, flags: PluginFlags, error: unknown): unknown {
+  if (!(error instanceof ReviewError)) return error;
+
+  const noTerminal =
+    "Nothing was changed: the plugin's permissions need your approval, and there is no terminal to ask. Check them, then add --yes.";
+  return new SystoleError(error.code, error.code === "plugin-approval" ? noTerminal : error.message, {
+    category: "failed",
+    details: flags.json ? [] : linesOf(io, flags, error.review),
+    data: { review: reviewData(error.review) },
+  });
+}
+
 export function withApproval<Result>(
   io: CliIo,
   flags: PluginFlags,
   operation: (session: Session, options: PluginOptions) => Promise<Result>,
   question = defaultQuestion,
 ): Promise<Result> {
-  const prompt = (review: Review): Promise<boolean> => {
-    io.err(`${linesOf(io, flags, review).join("\n")}\n`);
-    return askYes(io, question(review));
-  };
-  const approve = flags.yes ? () => true : io.inIsTerminal && !flags.json ? prompt : undefined;
-  const options = Object.assign(applyOptions(io, flags), flags, { approve });
+  const options = Object.assign(applyOptions(io, flags), flags, { approve: approverOf(io, flags, question) });
   return withClient(io, flags, (session) => operation(session, options)).catch((error: unknown) => {
-    if (!(error instanceof ReviewError)) throw error;
-    const noTerminal =
-      "Nothing was changed: the plugin's permissions need your approval, and there is no terminal to ask. Check them, then add --yes.";
-    const details = flags.json ? [] : linesOf(io, flags, error.review);
-    throw refused(error.code, error.code === "plugin-approval" ? noTerminal : error.message, details);
+    throw withReview(io, flags, error);
   });
 }
 

@@ -1,8 +1,9 @@
 // Detects configuration changes by comparing the digests in the history with those of the definitions.
 
-import type { Element } from "../../../kernel/cib/element.ts";
+import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
+import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
 import { digestText, filterForDigest, metaName } from "../digest-text.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
@@ -33,7 +34,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
     const operation = findOperation(primitive.operations, operationName, intervalMs);
     const common = parametersOf(definitions, primitive, node, hostName);
     const parameters = operation === undefined ? common : withOperationParameters(definitions, common, operation, node);
-    const change = compare(definitions, { primitive, parameters, timeoutMs }, entry);
+    const change = compareAllSpellings(definitions, { primitive, parameters, timeoutMs }, entry);
     // A reload would not receive the operation's own parameters.
     return change === "reload" && parameters !== common ? "restart" : change;
   };
@@ -55,6 +56,27 @@ export function startDigests(definitions: Definitions, primitive: Primitive, nod
   const start = findOperation(primitive.operations, "start", 0);
   const all = start === undefined ? [common] : [common, withOperationParameters(definitions, common, start, node)];
   return all.map((parameters) => callDigest(definitions, { primitive, parameters, timeoutMs: undefined }, undefined));
+}
+
+/** A plugin's parameter means the same under each of its names, so the entry may have been made with any of them. */
+function compareAllSpellings(definitions: Definitions, call: Call, entry: Element): Change {
+  const change = compare(definitions, call, entry);
+  const { provider, type } = call.primitive.agent;
+  if (change === "none" || provider !== "systole") return change;
+  const { renames, added } = parameterRecord(definitions.cib, type);
+  if (renames.size === 0 && added.length === 0) return change;
+
+  // The version that made the entry may not have known all names.
+  const listed = entry.attributes["op-force-restart"]
+    ?.split(" ")
+    .concat(added)
+    .flatMap((name) => synonymsOf(name, renames));
+  const widened = withAttributes(entry, { "op-force-restart": listed?.join(" ") });
+
+  const changes = spellingsOf(call.parameters, renames).map((parameters) =>
+    compare(definitions, { ...call, parameters }, widened),
+  );
+  return (["none", "reload", "unknown"] as const).find((mildest) => changes.includes(mildest)) ?? "restart";
 }
 
 function compare(definitions: Definitions, call: Call, { attributes }: Element): Change {

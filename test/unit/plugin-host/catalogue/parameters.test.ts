@@ -134,6 +134,7 @@ test("the description of a schema", () => {
     type: "integer",
     required: false,
     default: "80",
+    limits: "minimum 1, maximum 65535",
   });
   assert.deepEqual(
     described.map(({ name, type, required, default: preset }) => `${name} ${type} ${required} ${preset}`),

@@ -1,0 +1,154 @@
+// The plugins that a configuration file pins: what has to change in the plugin lock for them, and the pins of an export. A plugin is only bundled here. Its code
+// runs in the node's sandbox, without permissions, and only if it has the pinned digest.
+
+import { dirname, isAbsolute, resolve } from "node:path";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { ConfigFileError, type Pin } from "../../model/as-code/document.ts";
+import { type LockedPlugin, permissionChanges, readPluginLock } from "../../model/records/plugin-lock.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
+import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
+import type { SignedBundle } from "../plugins/bundle.ts";
+import type { Plugin } from "../plugins/catalogue.ts";
+import { grantsWithout, withheldOf } from "../plugins/grants.ts";
+import { offerBundle } from "../plugins/offer.ts";
+import { describeVersion } from "../plugins/parameter-changes.ts";
+import { type Proposal, proposeAddition, proposeGrants, proposeUpdate } from "../plugins/proposal.ts";
+import type { Session } from "../session.ts";
+import type { ReadConfiguration } from "./read.ts";
+
+/** A pin that the lock does not meet yet. */
+export interface PendingPin extends Proposal {
+  /** The pinned version. Its `file` is its digest. */
+  readonly plugin: Plugin;
+}
+
+export interface Pins {
+  readonly pending: readonly PendingPin[];
+  readonly notes: readonly string[];
+}
+
+const isPath = (source: string): boolean => isAbsolute(source) || /^\.\.?(\/|$)/.test(source);
+const NPM_VERSION = /^(@[^/]+\/)?[^@/]+@\d[\w.+-]*$/;
+
+/** A digest that the cluster has is not fetched again. Changes nothing. */
+export async function resolvePins(
+  session: Session,
+  { document, located }: ReadConfiguration,
+  cib: Element,
+  file: string,
+): Promise<Pins> {
+  if (document.plugins === undefined) return { pending: [], notes: [] };
+
+  const lock = readPluginLock(cib).plugins;
+  const pending: PendingPin[] = [];
+  const pinned = new Set<string>();
+  for (const pin of document.plugins) {
+    try {
+      const locked = lock.find(({ name, current }) => name === pin.name && current.sha512 === pin.sha512);
+      const change = await (locked ? changeOfGrants(session, pin, locked, cib) : changeOfCode(session, pin, cib, file));
+      const key = `${(change?.plugin ?? locked)?.kind} ${pin.name}`;
+      if (pinned.has(key)) throw new ConfigFileError("It is pinned twice, in different ways. Keep one pin.");
+
+      pinned.add(key);
+      if (change !== undefined) pending.push(change);
+    } catch (error) {
+      throw locatedError(error, `${located(pin.at) ?? file}: plugin "${pin.name}"`);
+    }
+  }
+
+  // Services that this file deletes still need their plugin for their stop.
+  const others = lock.filter(({ kind, name }) => !pinned.has(`${kind} ${name}`)).map(({ name }) => name);
+  const note = `Not pinned in ${file}, and kept: ${others.join(", ")}. "systole plugin remove" removes a plugin.`;
+  return { pending, notes: others.length === 0 ? [] : [note] };
+}
+
+function locatedError(error: unknown, place: string): unknown {
+  if (error instanceof ConfigFileError)
+    return new SystoleError("invalid", `${place}: ${error.message}`, { category: "data" });
+  if (!(error instanceof SystoleError)) return error;
+  const { originalCode, message, category, details } = error;
+  return new SystoleError({ relayed: originalCode }, `${place}: ${message}`, { category, details });
+}
+
+/** Older nodes cannot say when they have switched to a version, nor check a configuration against one. */
+async function requireCurrentNodes(session: Session): Promise<void> {
+  const remedy = 'Finish the upgrade first, or use "systole plugin add" and "update".';
+  refuseOlderNodes(
+    await membersBelow(session, LIFECYCLE_FEATURE_LEVEL),
+    "install a plugin with a configuration",
+    remedy,
+  );
+}
+
+async function changeOfGrants(
+  session: Session,
+  { without }: Pin,
+  locked: LockedPlugin,
+  cib: Element,
+): Promise<PendingPin | undefined> {
+  const { name, current } = locked;
+  const grants =
+    without === undefined && current.grants ? current.grants : grantsWithout(current.permissions, without ?? [], name);
+  if (current.grants && permissionChanges(current.grants, grants).every(({ change }) => change === "kept"))
+    return undefined;
+
+  await requireCurrentNodes(session);
+  const plugin = await describeVersion(session, name, current.sha512);
+  if (plugin === undefined)
+    throw refused("plugin-missing", 'The node cannot load it. "systole plugin verify" says why.');
+  return { ...proposeGrants(cib, locked, grants), plugin };
+}
+
+async function changeOfCode(session: Session, pin: Pin, cib: Element, file: string): Promise<PendingPin> {
+  await requireCurrentNodes(session);
+  const signed = await fetchPinned(pin, file);
+  const offer = await offerBundle(session, signed);
+  const { plugin } = offer;
+  if (plugin.name !== pin.name)
+    throw new ConfigFileError(`${pin.from} has the plugin "${plugin.name}". Use that name.`);
+
+  const isInstalled = readPluginLock(cib).plugins.some(
+    ({ kind, name }) => kind === plugin.kind && name === plugin.name,
+  );
+  const options = { without: pin.without, regrants: pin.without !== undefined };
+  return {
+    ...(await (isInstalled ? proposeUpdate : proposeAddition)(session, { signed, offer, cib }, options)),
+    plugin,
+  };
+}
+
+async function fetchPinned({ from, sha512, signatures = [] }: Pin, file: string): Promise<SignedBundle> {
+  if (from === undefined)
+    throw new ConfigFileError('The cluster does not have this digest. Say in "from" where to get it.');
+  if (!isPath(from) && !NPM_VERSION.test(from))
+    throw new ConfigFileError(
+      `"from" must be a path such as ./my-agent, or an npm package with an exact version such as my-agent@1.2.0.`,
+    );
+
+  const { bundlePlugin } = await import("../plugins/bundle.ts");
+  const bundle = await bundlePlugin(isPath(from) ? resolve(dirname(file), from) : from);
+  if (bundle.sha512 === sha512) return { bundle: { ...bundle, source: from }, signatures };
+
+  const text = `${from} does not have the pinned digest. Nothing was changed. If it is the version that you want, write: sha512: "${bundle.sha512}"`;
+  throw refused("plugin-other-bytes", text);
+}
+
+/** Plugins that wait for approval are left out: applying their pins would approve them. */
+export function exportedPins(cib: Element): Pin[] {
+  return readPluginLock(cib).plugins.flatMap(
+    ({ name, current: { source, sha512, permissions, grants, signatures } }) => {
+      if (grants === undefined) return [];
+
+      const without = withheldOf(permissions, grants);
+      // `plugin add` records only the name of a file or directory, which must not be taken for a package in the registry.
+      const from = isPath(source) || NPM_VERSION.test(source) ? source : `./${source.replace(/ \(drop-in \w+\)$/, "")}`;
+      const options = {
+        without: without.length === 0 ? undefined : [...new Set(without)],
+        signatures: signatures && [...signatures],
+      };
+      return [{ name, from, sha512, ...given(options) }];
+    },
+  );
+}

@@ -1,0 +1,132 @@
+// Compares the parameters of two versions of a plugin, and finds the resources, devices and alerts that each difference affects.
+
+import type { Renames } from "../../../sdk/parameters.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { isPluginKind } from "../../model/plugin-kinds.ts";
+import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
+import { renamesIn, synonymsOf } from "../../model/records/renamed-parameters.ts";
+import { hasCode } from "../../os/errors.ts";
+import type { ParameterDescription } from "../../plugin-host/contracts.ts";
+import { configuredUses, type Use } from "../../plugin-host/uses.ts";
+import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
+import type { Connection } from "../connection.ts";
+import type { Plugin } from "./catalogue.ts";
+import { OFFER_TIMEOUT_MS } from "./offer.ts";
+
+type Parameters = readonly ParameterDescription[];
+
+export interface ParameterChange {
+  /** In the new version, unless it is removed. */
+  readonly name: string;
+  /** `required`, `optional`, `secret` and `not-secret` say what it has become. */
+  readonly change:
+    | "added"
+    | "removed"
+    | "renamed"
+    | "deprecated"
+    | "required"
+    | "optional"
+    | "secret"
+    | "not-secret"
+    | "type"
+    | "default"
+    | "limits";
+  /** The name, type, default or limits. For `added` the type, for `deprecated` the advice. */
+  readonly before?: string;
+  readonly after?: string;
+  /** The ids of those that set it. For `required` and `default`, of those that do not. */
+  readonly affected: readonly string[];
+}
+
+/** Undefined if the node cannot load that version, or is too old to describe one that does not run. */
+export async function describeVersion(
+  connection: Connection,
+  name: string,
+  sha512: string,
+): Promise<Plugin | undefined> {
+  const options = { timeoutMs: OFFER_TIMEOUT_MS };
+  try {
+    const { plugins } =
+      (connection.hello.featureLevel ?? 1) >= LIFECYCLE_FEATURE_LEVEL
+        ? await connection.call("plugin-version", { sha512 }, options)
+        : await connection.call("plugin-list", {}, options);
+    return plugins.find((one) => one.name === name && one.file === sha512 && one.verbs.length > 0);
+  } catch (error) {
+    if (hasCode(error, "plugin-invalid", "node-too-old")) return undefined;
+    throw error;
+  }
+}
+
+export function changesInUse(
+  cib: Element,
+  { kind, name }: LockedPlugin,
+  before: Parameters,
+  after: Parameters,
+): ParameterChange[] {
+  return parameterChanges(before, after, isPluginKind(kind) ? configuredUses(cib, { kind, name }) : []);
+}
+
+export function parameterChanges(before: Parameters, after: Parameters, uses: readonly Use[]): ParameterChange[] {
+  const [earlier, renames] = [renamesIn(before), renamesIn(after)];
+  const isCurrent = ({ renamedTo }: ParameterDescription): boolean => renamedTo === undefined;
+  const accepted = new Set(after.map(({ name }) => name));
+  const users = (names: readonly string[], isSet = true): string[] => {
+    const found = uses.filter(({ parameters }) => names.some((name) => Object.hasOwn(parameters, name)) === isSet);
+    return [...new Set(found.map(({ id }) => id))].sort();
+  };
+
+  const kept = after.filter(isCurrent).flatMap((now): ParameterChange[] => {
+    const { name } = now;
+    const was = predecessorOf(name, renames, before);
+    if (was === undefined) {
+      const added = { name, change: "added", after: now.type, affected: [] } as const;
+      return now.required ? [added, { name, change: "required", affected: users([name], false) }] : [added];
+    }
+
+    const names = [...synonymsOf(name, renames), ...synonymsOf(was.name, earlier)];
+    const [setters, others] = [users(names), users(names, false)];
+    const renamed = { name, change: "renamed", before: was.name, after: name, affected: users([was.name]) } as const;
+    const changes = differences(was, now).map((one) => {
+      const affected = one.change === "optional" ? [] : ["required", "default"].includes(one.change) ? others : setters;
+      return { name, ...one, affected };
+    });
+    return was.name === name ? changes : [renamed, ...changes];
+  });
+
+  const isRenamed = (name: string): boolean => kept.some((one) => one.change === "renamed" && one.before === name);
+  const removed = before.filter(({ name }) => !accepted.has(name) && !isRenamed(name));
+  return [...kept, ...removed.map(({ name }) => ({ name, change: "removed", affected: users([name]) }) as const)];
+}
+
+function predecessorOf(name: string, renames: Renames, before: Parameters): ParameterDescription | undefined {
+  const found = synonymsOf(name, renames)
+    .flatMap((synonym) => before.filter((one) => one.name === synonym))
+    .at(-1);
+  return before.find((one) => one.name === found?.renamedTo) ?? found;
+}
+
+function differences(
+  was: ParameterDescription,
+  now: ParameterDescription,
+): Omit<ParameterChange, "name" | "affected">[] {
+  const [wasSecret, isSecret] = [was.type === "secret", now.type === "secret"];
+  const values = {
+    type: [was.type, now.type].map((type) => (type === "secret" ? "string" : type)),
+    // The default of a secret is never shown.
+    default: wasSecret || isSecret ? [] : [was.default, now.default],
+    limits: [was.limits, now.limits],
+  };
+
+  return [
+    ...(was.required === now.required ? [] : [{ change: now.required ? "required" : "optional" } as const]),
+    ...(wasSecret === isSecret ? [] : [{ change: isSecret ? "secret" : "not-secret" } as const]),
+    ...(["type", "default", "limits"] as const).flatMap((change) => {
+      const [before, after] = values[change];
+      return before === after ? [] : [{ change, ...given({ before, after }) }];
+    }),
+    ...(now.deprecated === undefined || was.deprecated !== undefined
+      ? []
+      : [{ change: "deprecated", after: now.deprecated } as const]),
+  ];
+}

@@ -1,0 +1,147 @@
+// The changes of one entry of the plugin lock, each with its review, its tests and its approval. The `plugin` commands and `config apply` share them.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { EditResult } from "../../model/edits/plan.ts";
+import {
+  addPluginEdits,
+  approvePluginEdits,
+  findLocked,
+  updatePluginEdits,
+  usersOf,
+  withParameterRecord,
+} from "../../model/edits/plugin.ts";
+import type { LockedPlugin, PermissionPatterns, PluginVersion } from "../../model/records/plugin-lock.ts";
+import { orThrow } from "../../os/errors.ts";
+import type { Session } from "../session.ts";
+import type { SignedBundle } from "./bundle.ts";
+import { checkOlderNodes } from "./compatibility.ts";
+import { grantsWithout, keepWithheld, respelled, withdrawalWarnings } from "./grants.ts";
+import { type Offer, refuseTakenName, versionOf } from "./offer.ts";
+import { changesInUse, describeVersion } from "./parameter-changes.ts";
+import { type Approver, type Review, ReviewError, requireApproval } from "./review.ts";
+import { checkAddition, forceWarning, formatFailure, hasNewMembers, refuseFailed, runTrial } from "./trial.ts";
+
+export interface Proposal {
+  /** Before the tests. */
+  readonly review: Review;
+  /** Runs the tests and asks for approval. Changes nothing, and throws if either fails. */
+  admit(approve: Approver | undefined): Promise<Review>;
+  edit(cib: Element): EditResult;
+}
+
+/** A bundle that the connected node has inspected, and the CIB that it is proposed for. */
+export interface Offered {
+  readonly signed: SignedBundle;
+  readonly offer: Offer;
+  readonly cib: Element;
+}
+
+export interface ProposalOptions {
+  readonly without?: readonly string[] | undefined;
+  readonly allowOlderNodes?: boolean;
+}
+
+export async function proposeAddition(
+  session: Session,
+  { signed, offer, cib }: Offered,
+  options: ProposalOptions & { readonly pending?: boolean },
+): Promise<Proposal> {
+  const { without = [], pending } = options;
+  const { plugin } = offer;
+  const { kind, name } = plugin;
+  await refuseTakenName(session, offer);
+
+  const version = versionOf(signed, offer);
+  const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
+  const entry = pending ? version : { ...version, grants };
+  const edit = (now: Element) => withParameterRecord(now, addPluginEdits(now, kind, name, entry), plugin);
+  const facts: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: [] };
+
+  const installed = findLocked(cib, name, kind);
+  if (!("refused" in installed) && installed.current.sha512 === offer.sha512)
+    return { review: facts, edit, admit: async () => facts };
+
+  orThrow(edit(cib));
+  const review = { ...facts, olderNodes: await checkOlderNodes(session, plugin, signed.bundle.bytes, options) };
+  const admit = async (approve: Approver | undefined): Promise<Review> => {
+    await checkAddition(session, plugin, version);
+    if (!pending) await requireApproval(approve, review);
+    return review;
+  };
+  return { review, edit, admit };
+}
+
+interface TrialOptions {
+  readonly force?: boolean;
+  readonly canaryMs?: number;
+}
+
+export async function proposeUpdate(
+  session: Session,
+  { signed, offer, cib }: Offered,
+  options: ProposalOptions & TrialOptions & { readonly regrants?: boolean },
+): Promise<Proposal> {
+  const { without = [], force, regrants } = options;
+  const { plugin } = offer;
+  const { kind, name } = plugin;
+  const installed = orThrow(findLocked(cib, name, kind));
+  const version = versionOf(signed, offer);
+  const isSame = installed.current.sha512 === offer.sha512;
+
+  const present = isSame ? plugin : await describeVersion(session, name, installed.current.sha512);
+  const parameters = present && changesInUse(cib, installed, present.parameters, plugin.parameters);
+  const before = respelled(installed, version.permissions, parameters);
+  const allowed = grantsWithout(version.permissions, without, name);
+  const grants = regrants ? allowed : keepWithheld(before, allowed);
+
+  const added = parameters?.filter(({ change }) => change === "added").map((one) => one.name);
+  const entry = { ...version, ...(force ? ({ unproven: true } as const) : {}), grants };
+  const edit = (now: Element) => withParameterRecord(now, updatePluginEdits(now, kind, name, entry), plugin, added);
+  const facts: Review = {
+    name,
+    candidate: { offer, bundle: signed.bundle },
+    installed,
+    grants,
+    parameters,
+    warnings: [],
+  };
+  if (isSame) return { review: facts, edit, admit: async () => facts };
+
+  const olderNodes = await checkOlderNodes(session, plugin, signed.bundle.bytes, options);
+  const warnings = withdrawalWarnings(before, entry, usersOf(cib, kind, name));
+  const review = { ...facts, installed, olderNodes, warnings };
+  return { review, edit, admit: (approve) => admitUpdate(session, review, version, approve, options) };
+}
+
+async function admitUpdate(
+  session: Session,
+  untested: Review & { readonly installed: LockedPlugin },
+  version: PluginVersion,
+  approve: Approver | undefined,
+  { force, canaryMs = 0 }: TrialOptions,
+): Promise<Review> {
+  const { installed, warnings } = untested;
+  // Fail before the trial, which may take long.
+  if (approve === undefined) await requireApproval(approve, untested);
+
+  const trial = await runTrial(session, installed, version, { shadowMs: canaryMs });
+  if (!trial.good && !force) throw new ReviewError("plugin-unproven", formatFailure(trial), { ...untested, trial });
+  const review = { ...untested, trial, warnings: trial.good ? warnings : [...warnings, forceWarning(installed.kind)] };
+  await requireApproval(approve, review);
+
+  // A node that joined during the trial or the approval has not tested the new version.
+  if (!force && (await hasNewMembers(session, trial)))
+    refuseFailed(await runTrial(session, installed, version, { shadowMs: 0 }));
+  return review;
+}
+
+export function proposeGrants(cib: Element, installed: LockedPlugin, grants: PermissionPatterns): Proposal {
+  const { kind, name, current } = installed;
+  const warnings = withdrawalWarnings(installed, { ...current, grants }, usersOf(cib, kind, name));
+  const review = { name, installed, grants, warnings };
+  return {
+    review,
+    edit: (now) => approvePluginEdits(now, name, grants, kind),
+    admit: (approve) => requireApproval(approve, review).then(() => review),
+  };
+}
