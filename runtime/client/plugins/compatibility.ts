@@ -12,11 +12,26 @@ const STREAM_FEATURE_LEVEL = 5;
 /** The first feature level with all of today's `ctx`. */
 const DNS_FEATURE_LEVEL = 6;
 
-/** Options that level 5 refuses or ignores, in a plugin with `net` or `unix`. */
-const LEVEL_6_TLS_OPTIONS: ReadonlySet<string> = new Set([
+const LEVEL_6_CONNECTION_OPTIONS = [
   ...["minVersion", "maxVersion", "ciphers", "ecdhCurve", "sigalgs", "minDHSize", "secureProtocol", "secureOptions"],
-  ...["checkServerIdentity", "verifyName"],
-]);
+  ...["checkServerIdentity", "verifyName", "localAddress", "family"],
+];
+
+/** Options that level 5 refuses or ignores, by the permission that they need. */
+const LEVEL_6_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  net: LEVEL_6_CONNECTION_OPTIONS,
+  unix: LEVEL_6_CONNECTION_OPTIONS,
+  write: ["flush"],
+  run: ["inheritEnv"],
+  shell: ["inheritEnv"],
+};
+
+/** Functions and fields that level 5 lacks, likewise. */
+const LEVEL_6_MEMBERS: Readonly<Record<string, readonly string[]>> = {
+  write: ["chown", "removeExisting"],
+  read: "dev ino nlink rdev blksize blocks atime atimeMs ctime ctimeMs birthtime birthtimeMs".split(" "),
+};
+
 /** A text of sdk/standard/dns/request.ts. */
 const DNS_MARK = "A query of node:dns";
 
@@ -100,7 +115,8 @@ export function newerFeatures({ permissions }: Pick<Manifest, "permissions">, by
 /** Lists features in a bundle that level 5 lacks. The standard APIs name every option, so only the code of the plugin and its libraries counts. */
 export function level6Features({ permissions }: Pick<Manifest, "permissions">, bytes: Uint8Array): string[] {
   const kinds = Object.keys(permissions);
-  const connects = kinds.includes("net") || kinds.includes("unix");
+  const options = new Set(kinds.flatMap((kind) => LEVEL_6_OPTIONS[kind] ?? []));
+  const members = new Set(kinds.flatMap((kind) => LEVEL_6_MEMBERS[kind] ?? []));
   const text = Buffer.from(bytes).toString("utf8");
   const isSystoleCode = systoleCodeTest(text);
   const found = new Set(kinds.includes("legacyTls") ? ["permissions.legacyTls"] : []);
@@ -108,12 +124,19 @@ export function level6Features({ permissions }: Pick<Manifest, "permissions">, b
 
   const pending: Tree[] = [parseModule(text).program];
   for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
-    const keys = connects && node.type === "ObjectExpression" ? keysOf(node) : [];
-    for (const key of keys)
-      if (LEVEL_6_TLS_OPTIONS.has(key) && !isSystoleCode(Number(node["start"]))) found.add(`.${key}`);
+    const isOptions = node.type === "ObjectExpression";
+    const names = isOptions ? keysOf(node) : [...namesUsedBy(node), ...calledName(node)];
+    for (const name of names)
+      if ((isOptions ? options : members).has(name) && !isSystoleCode(Number(node["start"]))) found.add(`.${name}`);
     for (const child of Object.values(node).flat()) if (isTree(child)) pending.push(child);
   }
   return [...found].sort();
+}
+
+/** An imported function. The bundler numbers equal names. */
+function calledName({ type, callee }: Tree): string[] {
+  const isNamed = type === "CallExpression" && isTree(callee) && callee.type === "Identifier";
+  return isNamed ? [String(callee["name"]).replace(/\d+$/, "")] : [];
 }
 
 /** Members that a syntax node reads, and options that it passes. */
