@@ -87,10 +87,24 @@ test("DNS and newer TLS options are refused beside a node of level 5", {
   ])
     assert.equal((await add("newer", source)).error?.code, "node-too-old", source);
   // The older node does not know the permission, so it runs no plugin that asks for it.
-  assert.equal((await add("newer", legacy, "--allow-older-nodes")).ok, false);
+  assert.equal((await add("newer", legacy, "--allow-older-nodes")).ok, true);
+  const verified = async () => Object.values(await cluster.systole(old, "plugin", "verify", "newer")).join(" ");
+  await eventually(async () => /legacyTls is unknown/.test(await verified()), "n2 refuses it");
 
   assert.equal((await add("plain", using("plain", "tls", "connect({ port: 1 })"))).ok, true);
   assert.equal((await add("udp", using("udp", "dgram", 'createSocket("udp4").send(WebSocket.name, 1)'))).ok, true);
+
+  cluster.signal(old, "SIGTERM");
+  await cluster.ended(old);
+  cluster.start(old);
+  await cluster.together(fresh, old);
+  const isShown = async () =>
+    /Permissions.*legacyTls/s.test((await cluster.systole(old, "plugin", "describe", "newer")).out);
+  await eventually(isShown, "n2 grants the permission");
+
+  const { out } = await cluster.systole(fresh, "plugin", "approve", "newer", "--yes", "--without", "legacyTls");
+  assert.match(out, /is refused what it asks for besides:\s+- +legacyTls +use obsolete TLS/);
+  await eventually(async () => !(await isShown()), "n2 has withdrawn the permission");
 });
 
 test("a site of one node keeps its ticket through an upgrade", { skip: releaseMissing("7e4af94") }, async (t) => {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer, type ServerOptions } from "node:https";
+import { createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { TLSSocket } from "node:tls";
@@ -74,6 +75,16 @@ test("an old device is reached with the permission and the option, and otherwise
     assert.match(await plain.failure(step, { ...old, ...options }), /may not use legacy TLS/, step);
   }
   assert.ok(plain.log.includes("permission-denied"));
+});
+
+test("a server without secure renegotiation passes the first step of the handshake only with legacy TLS", async () => {
+  // A ServerHello of TLS 1.2 without extensions. The server then disconnects.
+  const hello = Buffer.from(`160303002a020000260303${"01".repeat(32)}00c02f00`, "hex");
+  const port = await listen(createTcpServer((socket) => socket.once("data", () => socket.end(hello))));
+
+  assert.match(await granted.failure("ctx.tcp", { port }), /UNSAFE_LEGACY_RENEGOTIATION.*legacyTls/);
+  assert.match(await granted.failure("ctx.tcp", { port, ...LEGACY }), /ECONNRESET/);
+  assert.match(await granted.failure("tls", { port, key: '{ "secureOptions": 4 }' }), /ECONNRESET/);
 });
 
 test("legacy TLS still verifies the server", async () => {

@@ -3,7 +3,7 @@
 import dns from "node:dns";
 import promises from "node:dns/promises";
 import { promisify } from "node:util";
-import { failureOf, type Snippets, unsupported, type World } from "./snippet.ts";
+import { failureOf, type Snippets, unsupported, type World, withoutUndefined } from "./snippet.ts";
 
 const NAME = "a.localhost";
 
@@ -35,7 +35,7 @@ export const DNS: Snippets = {
       ...types.map((type) => resolver.resolve(NAME, type)),
       ...methods.map((type) => Object(resolver)[`resolve${type}`](NAME)),
       resolver.reverse("127.0.0.5"),
-    ]);
+    ]).then(withoutUndefined);
   },
   "resolve4 resolve6: ttl": (world) =>
     Promise.all([resolverOf(world).resolve4(NAME, { ttl: true }), resolverOf(world).resolve6(NAME, { ttl: true })]),

@@ -54,6 +54,11 @@ export function pick(value: unknown, ...names: readonly string[]): Record<string
   return Object.fromEntries(names.map((name) => [name, Reflect.get(Object(value), name)]));
 }
 
+/** Node.js 24 gives some results members that are undefined. In the sandbox they are absent, which reads the same. */
+export function withoutUndefined(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value));
+}
+
 /** The `code` and the named members of what `work` throws. */
 export async function failureOf(work: () => unknown, ...names: readonly string[]): Promise<unknown> {
   try {

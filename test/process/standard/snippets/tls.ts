@@ -6,7 +6,7 @@ import https from "node:https";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import tls, { type ConnectionOptions, type TLSSocket } from "node:tls";
-import { failureOf, pick, type Snippets, unsupported, type World } from "./snippet.ts";
+import { failureOf, pick, type Snippets, unsupported, type World, withoutUndefined } from "./snippet.ts";
 
 async function connect(world: World, options: ConnectionOptions = {}): Promise<TLSSocket> {
   const socket = tls.connect({ host: "127.0.0.1", port: world.tlsPort, ca: world.ca, ...options });
@@ -144,14 +144,14 @@ export const TLS: Snippets = {
       const { issuerCertificate: issuer, ...leaf } = socket.getPeerCertificate(true);
       const { issuerCertificate: last, ...root } = issuer;
       const own = [socket.getCertificate(), socket.getX509Certificate()?.fingerprint];
-      return [
+      return withoutUndefined([
         socket.getPeerCertificate(),
         leaf,
         root,
         last === issuer,
         own,
         socket.getPeerX509Certificate()?.fingerprint,
-      ];
+      ]);
     }),
   "getSession exportKeyingMaterial": unsupported((world) => inspect(world, {}, (socket) => socket.getSession())),
 };
@@ -184,6 +184,6 @@ export const HTTPS: Snippets = {
     const session = [socket.authorized, socket.authorizationError, socket.getProtocol(), socket.getCipher()];
     const certificate = socket.getPeerCertificate();
     await text(response);
-    return [session, certificate];
+    return [session, withoutUndefined(certificate)];
   },
 };
