@@ -19,6 +19,12 @@ function invalid(code: string, message: string): Error {
   return Object.assign(new RangeError(message), { code });
 }
 
+function keyOf(key: CipherKey, bytes: number): Buffer {
+  const given = bytesOf(key);
+  if (given.length !== bytes) throw invalid("ERR_CRYPTO_INVALID_KEYLEN", "Invalid key length");
+  return given;
+}
+
 /** CFB with 128-bit segments (NIST SP 800-38A): the data is combined with the encryption of the previous block of ciphertext. */
 class FeedbackCipher extends Transform {
   readonly #block: crypto.Cipher;
@@ -31,7 +37,8 @@ class FeedbackCipher extends Transform {
 
   constructor(algorithm: string, key: CipherKey, iv: BinaryLike | null, decrypts: boolean) {
     super();
-    this.#block = crypto.createCipheriv(algorithm.replace("cfb", "ecb"), key, null).setAutoPadding(false);
+    const bits = Number(algorithm.split("-")[1]);
+    this.#block = crypto.createCipheriv(`aes-${bits}-ecb`, keyOf(key, bits / 8), null).setAutoPadding(false);
     this.#decrypts = decrypts;
     this.#feedback = bytesOf(iv ?? "");
     if (this.#feedback.length !== BLOCK_BYTES) throw invalid("ERR_CRYPTO_INVALID_IV", "Invalid initialization vector");
@@ -73,8 +80,7 @@ function withLegacyCiphers(create: typeof crypto.createCipheriv | typeof crypto.
     if (algorithm !== "des-cbc") return new FeedbackCipher(algorithm, key, iv, decrypts);
 
     // Triple DES with one key is single DES.
-    const single = bytesOf(key);
-    if (single.length !== DES_KEY_BYTES) throw invalid("ERR_CRYPTO_INVALID_KEYLEN", "Invalid key length");
+    const single = keyOf(key, DES_KEY_BYTES);
     return create("des-ede3-cbc", Buffer.concat([single, single, single]), iv, options);
   };
 }
