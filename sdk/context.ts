@@ -82,6 +82,8 @@ export interface DaemonState {
   readonly leftBehind: readonly number[];
   /** Without `identity`: how it exited, as far as the host knows, with its last lines of output. */
   readonly ended?: string;
+  /** With `ended`: up to 16 KiB of its last output, for a program whose last lines do not name the cause. Quote it with `quotedOutput`. */
+  readonly output?: string;
 }
 
 /**

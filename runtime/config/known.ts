@@ -11,6 +11,33 @@ type Duration = Numeric | `${number}${"ms" | "s" | "sec" | "m" | "min" | "h"}`;
 
 /** Resource agents, with their parameters. */
 export interface Agents {
+  /** A container of Podman */
+  readonly container: {
+    /** The image. Every node must have it: the agent pulls nothing */
+    readonly image: string;
+    /** Command and arguments; by default those of the image */
+    readonly command?: string;
+    /** Environment variables, as NAME=value */
+    readonly environment?: string;
+    /** Secret environment variables, one NAME=value on each line */
+    readonly secretEnvironment?: string;
+    /** Ports to publish, as for `--publish`: `8080:80` */
+    readonly ports?: string;
+    /** Directories and volumes to mount, as for `--volume`: `/srv/shop:/data` */
+    readonly volumes?: string;
+    /** As for `--network`: a network's name, `host` or `none` */
+    readonly network?: string;
+    /** Further options of `podman run`, each as one word: `--memory=1g --read-only` */
+    readonly options?: string;
+    /** Name of the container; by default the resource's id */
+    readonly name?: string;
+    /** Health check URL. The service counts as started and healthy while it responds with a status below 400 */
+    readonly readyUrl?: string;
+    /** Health check that runs in the container, and must exit with 0 */
+    readonly healthCommand?: string;
+    /** Grace period before SIGKILL. Without it, 80% of the stop's timeout */
+    readonly killAfter?: Duration;
+  };
   /** A sleeping process as a dummy service */
   readonly dummy: {
     /** How long each start and stop takes. Default: 0s */
@@ -71,6 +98,19 @@ export interface Agents {
     readonly source?: Flag;
     /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
     readonly announceFor?: Duration;
+  };
+  /** One MariaDB server on one data directory */
+  readonly mariadb: {
+    /** Data directory, which must be initialized. It overrides `datadir`. Default: /var/lib/mysql */
+    readonly dataDirectory?: string;
+    /** Option file. Default: /etc/mysql/my.cnf */
+    readonly configuration?: string;
+    /** Unix socket of the server. It overrides `socket`. Default: /run/mysqld/mysqld.sock */
+    readonly socket?: string;
+    /** User to run as, and to log in as. Default: mysql */
+    readonly user?: string;
+    /** The server: its name in PATH or its absolute path. Default: mariadbd */
+    readonly program?: string;
   };
   /** The web server nginx */
   readonly nginx: {
@@ -203,6 +243,21 @@ export interface Agents {
     /** Name of the unit, such as `postfix.service` */
     readonly unit: string;
   };
+  /** A virtual machine of libvirt and QEMU, with live migration */
+  readonly "virtual-machine": {
+    /** Name of the domain, as in its definition */
+    readonly name: string;
+    /** File with the domain's XML */
+    readonly definition: string;
+    /** Health check URL. The guest counts as started and healthy while it responds with a status below 400 */
+    readonly readyUrl?: string;
+    /** Time for the guest to shut down. Without it, 80% of the stop's timeout */
+    readonly killAfter?: Duration;
+    /** libvirt on the target of a live migration. `{node}` stands for that node's name. Default: qemu+ssh://{node}/system?no_tty=1 */
+    readonly migrationUri?: string;
+    /** Where a live migration sends the memory, such as `tcp://{node}-fast`; by default to the target's host name */
+    readonly memoryUri?: string;
+  };
 }
 
 /** Fence devices, with their parameters. */
@@ -213,6 +268,26 @@ export interface Devices {
     readonly directory: string;
     /** ok; fail: switching is refused; lie: switching is claimed and not done; hang: calls never return; unknown: the power cannot be read. Default: ok */
     readonly mode?: "ok" | "fail" | "lie" | "hang" | "unknown";
+    /** The device with the highest priority is tried first. */
+    readonly priority?: Numeric;
+    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
+  };
+  /** Stops and starts instances of Amazon EC2 */
+  readonly ec2: {
+    /** Region of the instances, such as eu-central-1 */
+    readonly region: string;
+    /** URL of the instance metadata service, to use the role of the instance instead of an access key */
+    readonly metadataEndpoint?: string;
+    /** ID of an access key */
+    readonly accessKeyId?: string;
+    /** Secret of that key */
+    readonly secretAccessKey?: string;
+    /** Session token, if that key is temporary */
+    readonly sessionToken?: string;
+    /** URL of the API, if it is not https://ec2.REGION.amazonaws.com */
+    readonly endpoint?: string;
+    /** Timeout of each request. Default: 20s */
+    readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
@@ -247,6 +322,8 @@ export interface Devices {
     readonly authorization?: string;
     /** SHA-256 fingerprint that pins the switch's certificate */
     readonly fingerprint?: string;
+    /** Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware */
+    readonly legacyTls?: Flag;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
@@ -323,6 +400,26 @@ export interface Devices {
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
   };
+  /** Switches virtual machines and containers of Proxmox VE */
+  readonly proxmox: {
+    /** IP addresses or host names of the hosts of one Proxmox VE cluster */
+    readonly addresses: string;
+    /** HTTPS port of the API. Default: 8006 */
+    readonly port?: Numeric;
+    /** ID of an API token, such as fencing@pve!systole, or a user, such as fencing@pve */
+    readonly username: string;
+    /** Secret of that token, or password of that user */
+    readonly password: string;
+    /** Certificate authority in PEM, such as /etc/pve/pve-root-ca.pem has */
+    readonly ca?: string;
+    /** SHA-256 fingerprints that pin the certificates of the hosts, in the order of their addresses */
+    readonly fingerprints?: string;
+    /** Timeout of each request. Default: 20s */
+    readonly answerTimeout?: Duration;
+    /** The device with the highest priority is tried first. */
+    readonly priority?: Numeric;
+    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
+  };
   /** Switches servers through their BMC, by Redfish over HTTPS */
   readonly redfish: {
     /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
@@ -337,7 +434,61 @@ export interface Devices {
     readonly fingerprints?: string;
     /** Certificate authorities in PEM that are trusted instead of this machine's */
     readonly ca?: string;
+    /** Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware */
+    readonly legacyTls?: Flag;
     /** Timeout of each request. Default: 8s */
+    readonly answerTimeout?: Duration;
+    /** The device with the highest priority is tried first. */
+    readonly priority?: Numeric;
+    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
+  };
+  /** Switches Shelly plugs and relays, over HTTP */
+  readonly shelly: {
+    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
+    readonly addresses: string;
+    /** HTTP port of the plugs. Default: 80 */
+    readonly port?: Numeric;
+    /** User of the plugs. Default: admin */
+    readonly username?: string;
+    /** Password of that user */
+    readonly password?: string;
+    /** Timeout of each request. Default: 8s */
+    readonly answerTimeout?: Duration;
+    /** The device with the highest priority is tried first. */
+    readonly priority?: Numeric;
+    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
+  };
+  /** Switches plugs with the firmware Tasmota, over HTTP */
+  readonly tasmota: {
+    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
+    readonly addresses: string;
+    /** HTTP port of the plugs. Default: 80 */
+    readonly port?: Numeric;
+    /** User of the plugs. Default: admin */
+    readonly username?: string;
+    /** Password of that user */
+    readonly password?: string;
+    /** Timeout of each request. Default: 8s */
+    readonly answerTimeout?: Duration;
+    /** The device with the highest priority is tried first. */
+    readonly priority?: Numeric;
+    readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
+  };
+  /** Switches virtual machines of VMware vCenter */
+  readonly vcenter: {
+    /** Host name or IP address of vCenter */
+    readonly address: string;
+    /** HTTPS port of vCenter. Default: 443 */
+    readonly port?: Numeric;
+    /** User, such as fencing@vsphere.local */
+    readonly username: string;
+    /** Password of that user */
+    readonly password: string;
+    /** Certificate authority of vCenter, in PEM */
+    readonly ca?: string;
+    /** SHA-256 fingerprint that pins the certificate of vCenter */
+    readonly fingerprint?: string;
+    /** Timeout of each request. Default: 40s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;

@@ -216,11 +216,13 @@ test("the package depends on what the bundled plugins run", { skip: requires({ d
   assert.ok(fixed.includes("arping"));
   const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
-  // A machine without systemd or libvirt does not need their plugins either.
+  // A machine without these services does not need their plugins either.
   const optional: Readonly<Record<string, string>> = {
     systemctl: "systemd",
     journalctl: "systemd",
     virsh: "libvirt-clients",
+    podman: "podman",
+    "mariadb-admin": "mariadb-client",
   };
   for (const program of fixed) {
     const name = optional[program] ?? packageOf(program);

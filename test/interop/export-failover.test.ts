@@ -1,5 +1,5 @@
-// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover. Only `systemd-unit` is left out,
-// because it needs systemd.
+// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover. Left out are
+// the agents that need a manager or a shared disk on these machines.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -101,8 +101,9 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
 
 test("every bundled agent is covered", () => {
   const entries = readdirSync(new URL("../../plugins/agents", import.meta.url));
+  const leftOut = ["systemd-unit", "container", "virtual-machine", "mariadb"];
   assert.deepEqual(
-    [...Object.keys({ ...PLAIN, ...PROMOTABLE }), "systemd-unit", "shared"].sort(),
+    [...Object.keys({ ...PLAIN, ...PROMOTABLE }), ...leftOut, "shared"].sort(),
     entries.map((entry) => entry.replace(/\.ts$/, "")).sort(),
   );
 });

@@ -1,5 +1,5 @@
-// Runs Debian's ocf-tester on each bundled agent, exported, with its real program and private network and mount namespaces. Only `systemd-unit` is left out,
-// because it needs systemd.
+// Runs Debian's ocf-tester on each bundled agent, exported, with its real program and private network and mount namespaces. Left out are
+// `systemd-unit`, `container` and `virtual-machine`, which need a machine with their manager.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -56,6 +56,16 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
         user: "root",
       },
     },
+    mariadb: {
+      program: "mariadbd",
+      debian: "mariadb-server",
+      parameters: {
+        configuration: file("my.cnf", "[mysqld]\ninnodb_log_file_size=8M\n"),
+        dataDirectory: join(directory, "mariadb"),
+        socket: join(directory, "mariadb/socket"),
+      },
+      before: `mariadb-install-db --defaults-file=${directory}/my.cnf --user=mysql --datadir=${directory}/mariadb --force >${directory}/install.log`,
+    },
     postgresql: {
       program: "pg_ctlcluster",
       debian: "postgresql",
@@ -74,7 +84,7 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
 
   test("every bundled agent is covered", () => {
     const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
-    assert.deepEqual([...Object.keys(tried), "systemd-unit"].sort(), names.sort());
+    assert.deepEqual([...Object.keys(tried), "systemd-unit", "container", "virtual-machine"].sort(), names.sort());
   });
 
   for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {

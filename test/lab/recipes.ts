@@ -9,11 +9,16 @@ import assert from "node:assert/strict";
 import { readPage } from "../docs/pages.ts";
 import type { Scope } from "../scope.ts";
 import { Cluster, type ClusterNode, type ClusterOptions, configuration, PROGRAM } from "./cluster.ts";
-import { overlayMachines } from "./machines/overlay.ts";
+import { hostMachines, overlayMachines } from "./machines/overlay.ts";
 
 /** Overlay machines without a running node. */
-export async function recipeMachines(scope: Scope, nodes = 3, config: ClusterOptions["config"] = {}): Promise<Cluster> {
-  const cluster = await Cluster.create(scope, { nodes, networks: true, machines: overlayMachines, config });
+export async function recipeMachines(
+  scope: Scope,
+  nodes = 3,
+  config: ClusterOptions["config"] = {},
+  machines = overlayMachines,
+): Promise<Cluster> {
+  const cluster = await Cluster.create(scope, { nodes, networks: true, machines, config });
   // The packages are installed already, and no systemd runs.
   for (const name of ["apt-get", "systemctl"]) cluster.addProgram(name, "");
   return cluster;
@@ -28,6 +33,15 @@ export async function recipeCluster(
 ): Promise<Cluster> {
   const cluster = await recipeMachines(scope, nodes, config);
   await cluster.startAll(install(cluster));
+  await cluster.give(cluster.node("n1"), configuration(cluster, { resources: "" }));
+  return cluster;
+}
+
+/** Like `recipeCluster`, with two machines that do not see each other's processes. `setUp` runs on each before its node starts. */
+export async function recipeHosts(scope: Scope, setUp = ""): Promise<Cluster> {
+  const cluster = await recipeMachines(scope, 2, { quorum: { twoNode: true } }, hostMachines);
+  for (const node of cluster.nodes) await cluster.sh(node, setUp);
+  await cluster.startAll();
   await cluster.give(cluster.node("n1"), configuration(cluster, { resources: "" }));
   return cluster;
 }

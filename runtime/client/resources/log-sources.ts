@@ -83,6 +83,9 @@ function whereElse(primitive: ConfiguredResource, parameters: ReadonlyMap<string
   if (unit !== undefined)
     return `The output of "${id}" is in the journal of the node that ran it. Run there: journalctl -u ${unit}`;
 
+  if (agent === "ocf:systole:container")
+    return `Podman keeps the output of "${id}". Run on its node: podman logs ${parameters.get("name") ?? id}`;
+
   if (agent.startsWith("ocf:systole:")) return undefined;
   return `Systole keeps no output of "${id}", because it does not start the services of ${agent} itself. The messages of the agent are in each node's log: journalctl -u systole`;
 }

@@ -241,7 +241,9 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
   const left = await findLeftBehind(record.identity, signsOf(record));
-  return { leftBehind: left.map(({ pid }) => pid), ended: await formatExit(record, instance, deps, exits, redact) };
+  const ended = await formatExit(record, instance, deps, exits, redact);
+  const output = redact((await lastWords.get(record)) ?? "");
+  return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
 }
 
 const oneAtATime = concurrencyLimit(1);

@@ -14,6 +14,8 @@ const OWN_AGENTS = table({
   "ocf:heartbeat:nginx": "nginx",
   "ocf:heartbeat:redis": "redis",
   "ocf:heartbeat:pgsql": "postgresql",
+  "ocf:heartbeat:podman": "container",
+  "ocf:heartbeat:VirtualDomain": "virtual-machine",
   "ocf:pacemaker:ping": "ping",
   "ocf:heartbeat:Dummy ocf:pacemaker:Dummy": "dummy",
   "ocf:pacemaker:Stateful": "stateful",

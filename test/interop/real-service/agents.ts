@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { RealServiceSetup } from "systole/testing";
 import type { Requirement } from "../../lab/requires.ts";
 import { ROOT } from "../../runner/suites.ts";
+import { LIBVIRT, LIBVIRT_SET_UP, PODMAN, PODMAN_SET_UP } from "../engines.ts";
 
 export interface RealAgent extends RealServiceSetup {
   /** Default: the bundled agent with the row's name. */
@@ -44,6 +45,20 @@ function webServer(setup: string): RealAgent {
 function httpd(port: number) {
   return { arguments: `httpd -f -p ${port} -h /tmp/site`, readyUrl: `http://127.0.0.1:${port}/` };
 }
+
+function mariadb(port: number) {
+  return { configuration: `/tmp/${port}.conf`, dataDirectory: `/tmp/${port}`, socket: `/run/mysqld/${port}.sock` };
+}
+
+function container(port: number) {
+  return { command: `/bin/busybox httpd -f -p ${port} -h /`, readyUrl: `http://127.0.0.1:${port}/etc/hostname` };
+}
+
+function domain(name: string) {
+  return { name, definition: `/tmp/${name}.xml` };
+}
+
+const EMPTY_DOMAIN = `<domain type='qemu'><name>$name</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os></domain>`;
 
 export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   dummy: { sibling: {}, keeps: ["stops-a-hung-service", "stops-no-other"] },
@@ -108,6 +123,42 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
     parameters: { dataDirectory: "/srv/db/one" },
     sibling: { dataDirectory: "/srv/db/two", port: 5433 },
     keeps: [...SERVER, ...FILES, ...PROMOTION, "ignores-warnings", "sees-what-is-left"],
+  },
+  mariadb: {
+    requires: [{ mariadbd: "mariadb-server" }],
+    setup: `${configurations("[mysqld]\nport=$port\ninnodb_log_file_size=4M\ninnodb_buffer_pool_size=16M")}
+      mariadb-install-db --defaults-file=/tmp/7001.conf --user=mysql --datadir=/tmp/7001 --force >/dev/null
+      cp -aT /tmp/7001 /tmp/7002`,
+    parameters: mariadb(7001),
+    sibling: mariadb(7002),
+    keeps: [...SERVER, ...FILES, "ignores-warnings"],
+  },
+  container: {
+    requires: [PODMAN],
+    // The driver overlay keeps a mount, which would count as part of the service.
+    setup: `${PODMAN_SET_UP}
+      printf '[storage]\\ndriver="vfs"\\nrunroot="/run/podman"\\ngraphroot="/var/lib/containers"\\n' >/etc/containers/storage.conf
+      tar -C / -c bin/busybox | podman import --quiet - localhost/site:1`,
+    // In the isolation, a container cannot mount its own /proc, /sys and /dev.
+    parameters: {
+      image: "localhost/site:1",
+      network: "host",
+      volumes: "/proc:/proc /sys:/sys:ro /dev:/dev",
+      killAfter: 0,
+      ...container(7001),
+    },
+    sibling: container(7002),
+    keeps: [...SERVER, ...HTTP, "ignores-warnings"],
+  },
+  "virtual-machine": {
+    requires: [LIBVIRT],
+    setup: `${LIBVIRT_SET_UP}
+      for name in web web2; do echo "${EMPTY_DOMAIN}" >/tmp/$name.xml; done
+      libvirtd --daemon
+      virsh capabilities >/dev/null`,
+    parameters: { ...domain("web"), killAfter: 0 },
+    sibling: domain("web2"),
+    keeps: [...SERVER, ...FILES, "ignores-warnings"],
   },
 
   "example-agent": {

@@ -5,8 +5,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Command, WAIT_MS } from "../command.ts";
-import { type Environment, Machine, type Machines } from "../machine.ts";
+import { type Command, PID_NAMESPACE, WAIT_MS } from "../command.ts";
+import { type ClusterNode, type Environment, Machine, type Machines } from "../machine.ts";
+import type { Network } from "../network.ts";
 
 /**
  * `$1`: an empty directory for the private layers. The list of nodes stays shared: fencing needs it to find a service
@@ -25,25 +26,39 @@ mount --bind "$1/nodes" /run/systole-nodes`;
 
 export const overlayMachines: Machines = (node, network) => new OverlayMachine(node, network);
 
+/** They also have their own host name and process ids, for agents that look for processes. A fence device cannot see into them. */
+export const hostMachines: Machines = (node, network) => new OverlayMachine(node, network, true);
+
 class OverlayMachine extends Machine {
+  readonly #isHost: boolean;
   /** Keeps the mount namespace alive while the machine is off. */
   #holder: ChildProcess | undefined;
   #isOff = false;
+
+  constructor(node: ClusterNode, network: Network | undefined, isHost = false) {
+    super(node, network);
+    this.#isHost = isHost;
+  }
 
   override async prepare(): Promise<void> {
     this.network?.addServiceLink(this.node.id);
     const layers = join(this.node.directory, "layers");
     mkdirSync(layers);
 
-    const script = `${PRIVATE_DIRECTORIES}\necho ready\nexec cat`;
-    const [program = "", ...words] = [...this.enterNetwork(), "unshare", "--mount", "sh", "-ec", script, "sh", layers];
+    // As the first process of a host, the shell stays to reap orphans.
+    const idle = this.#isHost ? `hostname ${this.node.name}\necho ready\ncat\nexit` : "echo ready\nexec cat";
+    const unshare = this.#isHost ? [...PID_NAMESPACE, "--uts"] : ["unshare", "--mount"];
+    const shell = ["sh", "-ec", `${PRIVATE_DIRECTORIES}\n${idle}`, "sh", layers];
+    const [program = "", ...words] = [...this.enterNetwork(), ...unshare, ...shell];
     const holder = spawn(program, words, { stdio: ["pipe", "pipe", "inherit"] });
     this.#holder = holder;
     await once(holder.stdout, "data", { signal: AbortSignal.timeout(WAIT_MS) });
   }
 
   override enter(): Command {
-    return ["nsenter", "--target", `${this.#holder?.pid}`, "--mount", "--net", "--wd=/", "--"];
+    const pid = this.#holder?.pid;
+    const ofHost = this.#isHost ? ["--uts", `--pid=/proc/${pid}/ns/pid_for_children`] : [];
+    return ["nsenter", "--target", `${pid}`, "--mount", "--net", ...ofHost, "--wd=/", "--"];
   }
 
   override start(daemon: Command, environment?: Environment): void {

@@ -83,7 +83,8 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const leader = await daemon.start("sh", ["-c", "sleep 1000 & setsid sleep 1000 & echo last words; exit 3"]);
     await eventually(() => !lives(leader), "the leader ends");
     await eventually(async () => (await daemon.adopt()).leftBehind.length === 2, "both children are found");
-    const { leftBehind, ended } = await daemon.adopt();
+    const { leftBehind, ended, output } = await daemon.adopt();
+    assert.equal(output, "last words\n");
     assert.match(ended ?? "", /^sh \(pid \d+\) ended with exit code 3; its last output: `last words`$/);
     await assert.rejects(daemon.start("sleep", ["1"]), { code: "generic", message: /left pids .* behind/ });
     await daemon.stop({ graceMs: 0 });

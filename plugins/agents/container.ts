@@ -1,0 +1,78 @@
+// Resource agent for a Podman container. Each start creates it, and each stop removes it, so nothing but the cluster can bring it back.
+//
+// It is not the instance's daemon: the node would count helpers that containers share, such as Podman's DNS server, among its processes.
+
+import { defineResourceAgent, requireReady } from "systole/sdk";
+import { type Ctx, parameters, permissions } from "./shared/container/manifest.ts";
+import { observe } from "./shared/container/monitor.ts";
+import {
+  inspect,
+  isContainerProcess,
+  readPidFile,
+  removeContainer,
+  removeRuntimeFiles,
+  runContainer,
+  stopContainer,
+} from "./shared/container/podman.ts";
+import { checkOwner, preflight } from "./shared/container/preflight.ts";
+import { checkTimeMs } from "./shared/http.ts";
+import { gracePeriodMs, type LiveProcess, liveProcess, terminate } from "./shared/pids.ts";
+import { untilRunning } from "./shared/startup.ts";
+
+/** Podman waits for conmon to report the exit. */
+async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
+  const conmon = await liveProcess(ctx, main.parent);
+  if (conmon?.isFrozen && (await isContainerProcess(ctx, main))) await ctx.run("kill", ["-CONT", `${conmon.pid}`]);
+}
+
+async function stopWithPodman(ctx: Ctx): Promise<void> {
+  const container = await inspect(ctx, ctx.remainingMs() / 10);
+  if (!container?.isOwn) return;
+
+  const main = await liveProcess(ctx, container.pid);
+  if (main !== undefined) await thawConmon(ctx, main);
+  if (main !== undefined && !main.isFrozen)
+    await stopContainer(ctx, container, gracePeriodMs(ctx, ctx.params.killAfter));
+  await removeContainer(ctx, container);
+}
+
+export default defineResourceAgent({
+  name: "container",
+  summary: "A container of Podman",
+  parameters,
+  permissions,
+  reloadable: ["readyUrl", "healthCommand", "killAfter"],
+  timeouts: { monitor: "30s", start: "90s", stop: "60s" },
+  monitor: (ctx) => observe(ctx, checkTimeMs(ctx.remainingMs())),
+  preflight,
+
+  async watch(ctx) {
+    const { main } = await readPidFile(ctx);
+    return main === undefined ? [] : [{ process: main.pid }];
+  },
+
+  async start(ctx) {
+    const container = await inspect(ctx, ctx.remainingMs() / 2);
+    requireReady(checkOwner(ctx, container));
+
+    if (container?.status !== "running" || (await liveProcess(ctx, container.pid)) === undefined) {
+      // A power loss leaves the container behind, with the parameters of that time.
+      if (container !== undefined) await removeContainer(ctx, container);
+      await runContainer(ctx);
+    }
+    await untilRunning(ctx, (timeoutMs) => observe(ctx, timeoutMs));
+  },
+
+  async stop(ctx) {
+    const problem = await stopWithPodman(ctx).catch((error: Error) => error);
+    if (problem instanceof Error) ctx.log.warn(`Stopping the container without Podman: ${problem.message}`);
+
+    // All processes of a container end with its first one.
+    const { main } = await readPidFile(ctx);
+    if (main !== undefined && (await isContainerProcess(ctx, main)))
+      await terminate(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
+    else if (main !== undefined && problem instanceof Error) throw problem;
+
+    await removeRuntimeFiles(ctx);
+  },
+});

@@ -1,0 +1,72 @@
+// Reads the state of the container. Podman knows most, but the pid file decides while Podman does not answer.
+
+import { isAgentError, quotedOutput } from "systole/sdk";
+import { type Health, urlHealth } from "../http.ts";
+import { frozenHealth, liveProcess } from "../pids.ts";
+import type { Observation } from "../startup.ts";
+import type { Ctx } from "./manifest.ts";
+import { type Container, inspect, isContainerProcess, lastOutput, podmanError, readPidFile } from "./podman.ts";
+
+/** Shares of a monitor's time. */
+const PODMAN_SHARE = 0.25;
+const HEALTH_SHARE = 0.75;
+/** The exit code for an error of Podman itself. */
+const PODMAN_FAILED = 125;
+
+/** A restart would need Podman too, and interrupt a service that works. */
+function unseen({ message }: Error): Health {
+  return { state: "running", degraded: `The container's process lives, but Podman cannot show it: ${message}` };
+}
+
+async function commandHealth({ params, run }: Ctx, { id }: Container, timeoutMs: number): Promise<Health> {
+  if (params.healthCommand.length === 0) return "running";
+  try {
+    const args = ["exec", id, ...params.healthCommand];
+    const { code, stdout, stderr } = await run("podman", args, { allowFailure: true, timeoutMs });
+    if (code === PODMAN_FAILED) return unseen(podmanError("exec", stderr));
+    if (code === 0) return "running";
+    return { failed: `The health check has exited with code ${code}${quotedOutput(`${stdout}\n${stderr}`)}` };
+  } catch (error) {
+    if (isAgentError(error) && error.systemCode === "ETIMEDOUT") return { failed: "The health check hangs." };
+    throw error;
+  }
+}
+
+/** Both checks run at once, so that each can take all the time. A failure outweighs a warning. */
+async function worstHealth(ctx: Ctx, other: Health | Promise<Health>, timeoutMs: number): Promise<Health> {
+  const { readyUrl } = ctx.params;
+  const ofUrl: Health | Promise<Health> =
+    readyUrl === undefined ? "running" : urlHealth(ctx.fetch, readyUrl, { timeoutMs });
+  const problems = (await Promise.all([ofUrl, other])).filter((health) => health !== "running");
+  return problems.find((health) => "failed" in health) ?? problems[0] ?? "running";
+}
+
+async function describeExit(ctx: Ctx, container: Container, timeoutMs: number): Promise<Observation> {
+  const how = ["exited", "stopped"].includes(container.status) ? ` with exit code ${container.exitCode}` : "";
+  return { failed: `The container has ended${how}${await lastOutput(ctx, container, timeoutMs)}`, final: true };
+}
+
+export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
+  const [podmanMs, healthMs] = [timeoutMs * PODMAN_SHARE, Math.ceil(timeoutMs * HEALTH_SHARE)];
+  const container = await inspect(ctx, podmanMs).catch((error: Error) => error);
+  const { wasStarted, main } = await readPidFile(ctx);
+
+  if (container instanceof Error) {
+    if (main !== undefined) return await worstHealth(ctx, unseen(container), healthMs);
+    return wasStarted ? { failed: "The container has ended.", final: true } : "stopped";
+  }
+  if (!container?.isOwn) {
+    const isLost = main !== undefined && (await isContainerProcess(ctx, main));
+    return isLost ? { failed: `The container runs (pid ${main.pid}), but Podman does not know its name.` } : "stopped";
+  }
+
+  // Podman learns of an exit later than the node does.
+  const alive = await liveProcess(ctx, container.pid);
+  if (alive === undefined) return wasStarted ? await describeExit(ctx, container, podmanMs) : "stopped";
+  if (alive.isFrozen) return await frozenHealth(ctx, "the container", alive, healthMs);
+  if (container.status === "paused")
+    return { state: "running", detail: "paused", unavailable: "The container is paused. Run: podman unpause" };
+  if (container.status !== "running") return { failed: `The container is in the state ${container.status}.` };
+
+  return await worstHealth(ctx, commandHealth(ctx, container, healthMs), healthMs);
+}

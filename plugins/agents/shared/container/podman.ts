@@ -1,0 +1,114 @@
+// Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the behaviour of Podman 4.3.
+
+import { AgentError, quotedOutput } from "systole/sdk";
+import { commandLine, type LiveProcess, liveProcess } from "../pids.ts";
+import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
+
+/** Its value is the id of the resource that has created the container. */
+const OWNER_LABEL = "systole.resource";
+const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}}`;
+/** Podman also takes a name for the prefix of an id. */
+const NOT_FOUND = /no such (container|object)|more than one result/i;
+const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
+
+export interface Container {
+  readonly id: string;
+  readonly isOwn: boolean;
+  /** Such as `created`, `running`, `paused`, `stopping` or `exited`. */
+  readonly status: string;
+  readonly pid: number;
+  readonly exitCode: number;
+}
+
+export function containerName({ params, resource }: Ctx): string {
+  return params.name ?? resource.replace(":", "-");
+}
+
+function runtimeFile({ resource }: Ctx, suffix: "pid" | "env"): string {
+  return `${RUNTIME_DIRECTORY}/${resource}.${suffix}`;
+}
+
+/** Podman's warnings precede its error. */
+export function podmanError(command: string, stderr: string): AgentError {
+  const message = /^Error: (.*)/ms.exec(stderr)?.[1] ?? stderr;
+  return new AgentError("generic", `podman ${command} failed: ${message.trim()}`);
+}
+
+async function podman({ run }: Ctx, args: readonly string[], timeoutMs?: number): Promise<void> {
+  const { code, stderr } = await run("podman", args, { allowFailure: true, ...(timeoutMs && { timeoutMs }) });
+  if (code !== 0) throw podmanError(args[0] ?? "", stderr);
+}
+
+/** The container of that name, whoever has created it. Podman waits forever while its database is locked. */
+export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | undefined> {
+  const args = ["container", "inspect", "--format", FORMAT, containerName(ctx)];
+  const { code, stdout, stderr } = await ctx.run("podman", args, { allowFailure: true, timeoutMs });
+  if (code !== 0 && NOT_FOUND.test(stderr)) return undefined;
+  if (code !== 0) throw podmanError("inspect", stderr);
+
+  const [id = "", name, status, pid, exitCode, owner] = stdout.trim().split(" ");
+  if (status === undefined) throw podmanError("inspect", `it has printed ${JSON.stringify(stdout)}`);
+  if (name !== containerName(ctx)) return undefined;
+  return { id, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
+}
+
+/** What the pid file shows, without Podman. `wasStarted`: since the last stop or boot. */
+export async function readPidFile(ctx: Ctx): Promise<{ wasStarted: boolean; main: LiveProcess | undefined }> {
+  const text = await ctx.fs.readText(runtimeFile(ctx, "pid"));
+  return { wasStarted: text !== undefined, main: await liveProcess(ctx, Number(text)) };
+}
+
+/** Rules out a reused pid: the parent of a container is its conmon, which was given the pid file. */
+export async function isContainerProcess(ctx: Ctx, { parent }: LiveProcess): Promise<boolean> {
+  return (await commandLine(ctx, parent)).includes(runtimeFile(ctx, "pid"));
+}
+
+/** Empty if Podman cannot tell. */
+export async function lastOutput({ run }: Ctx, { id }: Container, timeoutMs: number): Promise<string> {
+  const logs = await run("podman", ["logs", "--tail=5", id], { timeoutMs }).catch(() => undefined);
+  return logs === undefined ? "" : quotedOutput(`${logs.stdout}\n${logs.stderr}`);
+}
+
+/** For a line without a value, Podman would pass on a variable of the node. */
+export function environmentFile({ params: { environment, secretEnvironment = "" } }: Ctx): string {
+  const invalid = secretEnvironment.split("\n").findIndex((line) => !VARIABLE.test(line));
+  if (invalid >= 0) throw new AgentError("arguments", `Line ${invalid + 1} of secretEnvironment is not NAME=value.`);
+  return `${[...environment, secretEnvironment].join("\n")}\n`;
+}
+
+/** Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would affect Podman. */
+export async function runContainer(ctx: Ctx): Promise<void> {
+  const { image, command, ports, volumes, network, options } = ctx.params;
+  const variables = runtimeFile(ctx, "env");
+  await ctx.fs.makeDirectory(RUNTIME_DIRECTORY, { recursive: true });
+  await ctx.fs.writeText(variables, environmentFile(ctx));
+
+  try {
+    await podman(ctx, [
+      ...["run", "--detach", "--pull=never", "--restart=no", `--name=${containerName(ctx)}`],
+      ...[`--label=${OWNER_LABEL}=${ctx.resource}`, `--pidfile=${runtimeFile(ctx, "pid")}`, `--env-file=${variables}`],
+      ...ports.map((port) => `--publish=${port}`),
+      ...volumes.map((volume) => `--volume=${volume}`),
+      ...(network === undefined ? [] : [`--network=${network}`]),
+      ...[...options, "--", image, ...command],
+    ]);
+  } finally {
+    await ctx.fs.remove(variables);
+  }
+}
+
+/** Sends the image's stop signal, and SIGKILL after the grace period. */
+export async function stopContainer(ctx: Ctx, { id, status }: Container, graceMs: number): Promise<void> {
+  const spareMs = (ctx.remainingMs() - graceMs) / 3;
+  if (status === "paused") await podman(ctx, ["unpause", id], spareMs);
+  await podman(ctx, ["stop", `--time=${Math.floor(graceMs / 1_000)}`, id], graceMs + spareMs);
+}
+
+/** Its volumes stay, also the anonymous ones. */
+export async function removeContainer(ctx: Ctx, { id }: Container): Promise<void> {
+  await podman(ctx, ["rm", "--force", "--time=0", id], ctx.remainingMs() / 3);
+}
+
+export async function removeRuntimeFiles(ctx: Ctx): Promise<void> {
+  for (const suffix of ["env", "pid"] as const) await ctx.fs.remove(runtimeFile(ctx, suffix));
+}

@@ -1,0 +1,45 @@
+// Checks whether the container could start on this node.
+
+import { checkAll, type PreflightResult } from "systole/sdk";
+import type { Ctx } from "./manifest.ts";
+import { type Container, containerName, environmentFile, inspect, podmanError } from "./podman.ts";
+
+export function checkOwner(ctx: Ctx, container: Container | undefined): PreflightResult {
+  if (container === undefined || container.isOwn) return "ready";
+  const problem = `There is a container ${containerName(ctx)} that this resource has not created.`;
+  return { notReady: `${problem} Rename it, or set the parameter name.`, cause: "local" };
+}
+
+async function checkExists({ run }: Ctx, kind: "image" | "network", name: string): Promise<PreflightResult> {
+  const { code, stderr } = await run("podman", [kind, "exists", name], { allowFailure: true });
+  if (code === 0) return "ready";
+  if (code !== 1) return { notReady: podmanError(`${kind} exists`, stderr).message, cause: "local" };
+
+  const remedy = kind === "image" ? "podman pull" : "podman network create";
+  return { notReady: `This node lacks the ${kind} ${name}. Run: ${remedy} ${name}`, cause: "local" };
+}
+
+async function checkNetwork(ctx: Ctx): Promise<PreflightResult> {
+  const [name = "bridge"] = ctx.params.network?.split(":") ?? [];
+  const isMode = /^(bridge|default|host|none|private|container|ns|slirp4netns|pasta)$/.test(name);
+  return isMode ? "ready" : await checkExists(ctx, "network", name);
+}
+
+/** Podman creates a named volume, but no directory. */
+async function checkVolume({ run }: Ctx, volume: string): Promise<PreflightResult> {
+  const [, path] = /^(\/[^:]*):/.exec(volume) ?? [];
+  if (path === undefined || (await run("test", ["-e", path], { allowFailure: true })).code === 0) return "ready";
+  return { notReady: `${path} does not exist.`, cause: "file", path };
+}
+
+export async function preflight(ctx: Ctx): Promise<PreflightResult> {
+  // It throws for an invalid secret.
+  environmentFile(ctx);
+
+  return await checkAll(
+    () => checkExists(ctx, "image", ctx.params.image),
+    async () => checkOwner(ctx, await inspect(ctx, ctx.remainingMs() / 2)),
+    () => checkNetwork(ctx),
+    ...ctx.params.volumes.map((volume) => () => checkVolume(ctx, volume)),
+  );
+}

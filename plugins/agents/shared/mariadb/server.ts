@@ -1,0 +1,86 @@
+// Starts, pings and finds MariaDB servers. Sources: mariadbd(8), mariadb-admin(1), and the behaviour of MariaDB 10.11.
+
+import { AgentError, type DaemonState, isAgentError, quotedOutput } from "systole/sdk";
+import type { Health } from "../http.ts";
+import { type LiveProcess, liveProcess } from "../pids.ts";
+import type { Ctx } from "./manifest.ts";
+
+/** The server drops its privileges itself, after it has raised its limits. `--pid-file` would also rename the binary logs. */
+export function serverArguments({ params }: Ctx): string[] {
+  const { configuration, user, dataDirectory, socket } = params;
+  return [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${dataDirectory}`, `--socket=${socket}`];
+}
+
+/** A directory below /run vanishes at each boot. */
+export async function createSocketDirectory({ params, run }: Ctx): Promise<void> {
+  const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec(params.socket) ?? [];
+  if (directory === undefined || (await run("test", ["-d", directory], { allowFailure: true })).code === 0) return;
+  await run("install", ["-d", "-o", params.user, directory]);
+}
+
+/** Logs in as the system user, whom the socket identifies without a password. A refusal proves that the server works, too. */
+export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: number): Promise<Health> {
+  const args = ["--no-defaults", "--protocol=socket", `--socket=${socket}`, `--user=${user}`, "ping"];
+  try {
+    const { code, stdout, stderr } = await run("mariadb-admin", args, { user, timeoutMs, allowFailure: true });
+    if (code === 0 && stdout.includes("is alive")) return "running";
+
+    const reason = /^error: '(.*)'$/m.exec(stderr)?.[1] ?? stderr.trim();
+    if (/too many connections|exceeded the 'max_/i.test(reason))
+      return { state: "running", detail: "busy", degraded: `${reason}. Raise the limit, or lower the load.` };
+    // The exit code is 0 for every error that the server itself has sent.
+    if (code !== 0) return { failed: `MariaDB does not answer: ${reason}` };
+
+    const advice = `Let the monitor in: CREATE OR REPLACE USER ${user}@localhost IDENTIFIED VIA unix_socket`;
+    return { state: "running", detail: "login refused", degraded: `${reason}. ${advice}` };
+  } catch (error) {
+    if (isAgentError(error) && error.systemCode === "ETIMEDOUT") return { failed: error.message };
+    throw error;
+  }
+}
+
+/** The end of the file `log_error`, if there is one. Such a server prints nothing. */
+async function errorLog({ params, run }: Ctx): Promise<string | undefined> {
+  const { program, configuration, dataDirectory, user } = params;
+  const options = { user, allowFailure: true };
+  const { stdout } = await run(program, [`--defaults-file=${configuration}`, "--print-defaults"], options);
+  const file = [...stdout.matchAll(/--log[-_]error=(\S+)/g)].at(-1)?.[1];
+  if (file === undefined) return undefined;
+
+  const named = /\.[^/]*$/.test(file) ? file : `${file}.err`;
+  const path = named.startsWith("/") ? named : `${dataDirectory}/${named}`;
+  return (await run("tail", ["-n", "100", path], options)).stdout;
+}
+
+/** Quotes the first errors of the failed start. The last lines are only their consequences. */
+export async function describeExit(ctx: Ctx, { ended = "It has ended", output = "" }: DaemonState): Promise<string> {
+  const firstErrors = (log = "") =>
+    log
+      .split("[Note] Starting MariaDB")
+      .at(-1)
+      ?.match(/(?<=\[ERROR\] ).*/g)
+      ?.slice(0, 2);
+  const errors = firstErrors(output) ?? firstErrors(await errorLog(ctx));
+  return errors === undefined ? ended : `${ended.split(";")[0]}${quotedOutput(errors.join(" / "))}`;
+}
+
+/** A server on this data that the cluster has not started, such as the distribution's unit. Valid only while the instance has no daemon. */
+export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
+  const { dataDirectory, user } = ctx.params;
+  const { code, stdout, stderr } = await ctx.run("pgrep", ["-x", "-u", user, "mariadbd|mysqld"], {
+    allowFailure: true,
+  });
+  if (code > 1 && !stderr.includes("invalid user"))
+    throw new AgentError("generic", `pgrep cannot list the servers: ${stderr.trim()}`);
+
+  for (const pid of stdout.match(/\d+/g) ?? []) {
+    // A server works in its data directory, whatever its options, pid file and mount namespace are.
+    const same = await ctx.run("test", [`/proc/${pid}/cwd`, "-ef", dataDirectory], { allowFailure: true });
+    if (same.code === 0) return await liveProcess(ctx, Number(pid));
+  }
+  return undefined;
+}
+
+export function describeStray({ params }: Ctx, { pid }: LiveProcess): string {
+  return `A server that the cluster has not started (pid ${pid}) uses ${params.dataDirectory}. Disable its unit: systemctl disable --now mariadb`;
+}

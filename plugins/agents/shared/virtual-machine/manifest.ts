@@ -1,0 +1,43 @@
+// Parameters and permissions of the agent.
+
+import { type Context, Duration, type Static, Type } from "systole/sdk";
+import { PID_PERMISSIONS } from "../pids.ts";
+
+export const parameters = Type.Object({
+  // virsh would take a number for the id of another domain.
+  name: Type.String({
+    description: "Name of the domain, as in its definition",
+    title: "a name of letters, digits, dots, hyphens and underscores that is not a number",
+    pattern: "^(?!\\d+$)\\w[\\w.-]*$",
+  }),
+  definition: Type.String({ description: "File with the domain's XML", title: "an absolute path", pattern: "^/" }),
+  readyUrl: Type.Optional(
+    Type.String({
+      description:
+        "Health check URL. The guest counts as started and healthy while it responds with a status below 400",
+      pattern: "^https?://",
+    }),
+  ),
+  killAfter: Type.Optional(Duration("Time for the guest to shut down. Without it, 80% of the stop's timeout")),
+  migrationUri: Type.String({
+    description: "libvirt on the target of a live migration. `{node}` stands for that node's name",
+    default: "qemu+ssh://{node}/system?no_tty=1",
+    title: "a URI of libvirt that contains {node}",
+    pattern: "^qemu(\\+\\w+)?://.*\\{node\\}",
+  }),
+  memoryUri: Type.Optional(
+    Type.String({
+      description:
+        "Where a live migration sends the memory, such as `tcp://{node}-fast`; by default to the target's host name",
+      pattern: "^[a-z]+://",
+    }),
+  ),
+});
+
+export const permissions = {
+  run: ["virsh --quiet --connect qemu:///system ...", "test -e /*", ...PID_PERMISSIONS.run],
+  read: ["{definition}", "/run/libvirt/qemu/{name}.pid", ...PID_PERMISSIONS.read],
+  net: ["{readyUrl}"],
+} as const;
+
+export type Ctx = Context<Static<typeof parameters>, typeof permissions>;

@@ -1,0 +1,95 @@
+// Checks whether the domain could start on this node, and only at the cluster's request.
+
+import { checkAll, checkFile, type PreflightResult } from "systole/sdk";
+import { query } from "./libvirt.ts";
+import type { Ctx } from "./manifest.ts";
+
+/** Without the parts that may contain anything. */
+async function readDefinition({ fs, params }: Ctx): Promise<string> {
+  return ((await fs.readText(params.definition)) ?? "").replace(/<!--.*?-->|<metadata>.*?<\/metadata>/gs, "");
+}
+
+/** What the devices of one kind name in an attribute of their `<source>`. */
+function sources(xml: string, device: "disk" | "interface", attribute: string): string[] {
+  const source = new RegExp(`<source\\b[^>]*\\s(?:${attribute})=(["'])(.*?)\\1`);
+  const devices = xml.match(new RegExp(`<${device}\\s.*?</${device}>`, "gs")) ?? [];
+  return devices.flatMap((element) => (element.includes("startupPolicy") ? [] : (source.exec(element)?.[2] ?? [])));
+}
+
+/** The monitor and the stop would never find a domain of another name. */
+async function checkName(ctx: Ctx): Promise<PreflightResult> {
+  const { name, definition: path } = ctx.params;
+  const defined = /<name>([^<]*)<\/name>/.exec(await readDefinition(ctx))?.[1];
+  if (defined === name) return "ready";
+  return {
+    notReady: `${path} defines ${defined ?? "no domain"}, but the parameter name is ${name}.`,
+    cause: "file",
+    path,
+  };
+}
+
+/** The cluster needs no persistent domain, and tolerates one that libvirt will not start by itself. */
+async function checkPersistentDomain(ctx: Ctx): Promise<PreflightResult> {
+  const { name } = ctx.params;
+  const info = (await query(ctx, ["dominfo", name])) ?? "";
+
+  if (/^Autostart:\s*enable/m.test(info)) {
+    const problem = `libvirt starts ${name} when this node boots, so it would run twice.`;
+    return { notReady: `${problem} Run: virsh autostart --disable ${name}`, cause: "local" };
+  }
+  if (/^Managed save:\s*yes/m.test(info)) {
+    const problem = `libvirt has saved memory of ${name}, which corrupts its disks if it is resumed after they have changed.`;
+    return { notReady: `${problem} To discard it, run: virsh managedsave-remove ${name}`, cause: "local" };
+  }
+  return "ready";
+}
+
+async function checkNetwork(ctx: Ctx, network: string): Promise<PreflightResult> {
+  if (/^Active:\s*yes/m.test((await query(ctx, ["net-info", network])) ?? "")) return "ready";
+  return {
+    notReady: `libvirt's network ${network} is not active. Run: virsh net-start ${network}`,
+    cause: "interface",
+  };
+}
+
+async function exists({ run }: Ctx, path: string): Promise<boolean> {
+  return (await run("test", ["-e", path], { allowFailure: true })).code === 0;
+}
+
+async function checkDevices(ctx: Ctx): Promise<PreflightResult> {
+  const xml = await readDefinition(ctx);
+
+  for (const bridge of sources(xml, "interface", "bridge"))
+    if (!(await exists(ctx, `/sys/class/net/${bridge}`)))
+      return { notReady: `The bridge ${bridge} does not exist.`, cause: "interface" };
+
+  for (const network of sources(xml, "interface", "network")) {
+    const result = await checkNetwork(ctx, network);
+    if (result !== "ready") return result;
+  }
+
+  for (const path of sources(xml, "disk", "file|dev"))
+    if (!(await exists(ctx, path))) return { notReady: `The disk ${path} does not exist.`, cause: "file", path };
+  return "ready";
+}
+
+/** What libvirt would not refuse by itself. */
+export function checkStart(ctx: Ctx): Promise<PreflightResult> {
+  return checkAll(
+    () => checkPersistentDomain(ctx),
+    () => checkFile(ctx, ctx.params.definition),
+    () => checkName(ctx),
+  );
+}
+
+export async function preflight(ctx: Ctx): Promise<PreflightResult> {
+  try {
+    return await checkAll(
+      () => checkStart(ctx),
+      () => checkDevices(ctx),
+    );
+  } catch (error) {
+    if (!(error instanceof Error) || !error.message.includes("failed to connect")) throw error;
+    return { notReady: `libvirtd does not run: ${error.message}`, cause: "file", path: "/run/libvirt" };
+  }
+}

@@ -1,0 +1,88 @@
+// The agent container: its kit, and behaviour that neither the kit nor the test with a real Podman covers.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { testResourceAgent } from "systole/sdk/testing";
+import container from "../../plugins/agents/container.ts";
+import { readParameters } from "../../runtime/plugin-host/catalogue/parameters.ts";
+import { parseMonitorResult } from "../../sdk/monitor-result.ts";
+import { FakePodman } from "./podman-fake.ts";
+import { showProcess } from "./process-fake.ts";
+
+const { spec } = container;
+const LISTS = { command: [], environment: [], ports: [], volumes: [], options: [], healthCommand: [] };
+
+testResourceAgent(container, {
+  parameters: { image: "localhost/shop:1", secretEnvironment: "API=s3cr3t-value", healthCommand: ["true"] },
+  world: () => new FakePodman(),
+});
+
+async function started() {
+  const podman = new FakePodman();
+  const ctx = () => podman.world.context({ image: "localhost/shop:1", ...LISTS });
+  await spec.start(ctx());
+
+  const [own] = podman.containers;
+  assert.ok(own);
+  return { podman, ctx, own };
+}
+
+test("a paused container is unavailable, and its stop is graceful", async () => {
+  const { podman, ctx, own } = await started();
+  own.status = "paused";
+
+  const seen = parseMonitorResult(await spec.monitor(ctx()));
+  assert.ok(seen?.state === "running" && seen.report?.unavailable);
+
+  await spec.stop(ctx());
+  const verbs = podman.world.commands.slice(-3).map((line) => line.split(" ")[1]);
+  assert.deepEqual(verbs, ["unpause", "stop", "rm"]);
+});
+
+test("a process that has taken over the pid is never signalled", async () => {
+  const { podman, ctx, own } = await started();
+  const { pid } = own;
+  podman.kill();
+  showProcess(podman.world, pid, ["sshd"]);
+
+  podman.isBroken = true;
+  await assert.rejects(spec.stop(ctx()), /database is locked/);
+  podman.isBroken = false;
+  await spec.stop(ctx());
+
+  assert.equal(await spec.monitor(ctx()), "stopped");
+  assert.ok(!podman.world.commands.some((line) => line.startsWith("kill")));
+});
+
+test("a container that a power loss has left behind is stopped, and the next start replaces it", async () => {
+  const { podman, ctx, own } = await started();
+  podman.kill();
+  podman.world.files.clear();
+  assert.equal(await spec.monitor(ctx()), "stopped");
+
+  await spec.start(ctx());
+  assert.deepEqual([podman.containers.size, podman.containers.has(own)], [1, false]);
+});
+
+test("a broken Podman fails no probe and no stop where the container has not run", async () => {
+  const podman = new FakePodman();
+  const ctx = () => podman.world.context({ image: "localhost/shop:1", ...LISTS });
+  podman.isBroken = true;
+
+  assert.equal(await spec.monitor(ctx()), "stopped");
+  await assert.rejects(spec.start(ctx()), /database is locked/);
+  await spec.stop(ctx());
+});
+
+test("an invalid line of the secret is refused without being quoted", async () => {
+  const params = { image: "localhost/shop:1", ...LISTS, secretEnvironment: "# keys\nA=1\nhunter2" };
+  await assert.rejects(spec.start(new FakePodman().world.context(params)), { message: /^Line 3 (?!.*hunter2)/ });
+});
+
+test("options that would take the container from the cluster are refused", () => {
+  const read = (options: string) => readParameters(spec.parameters, { image: "localhost/shop:1", options }, "shop");
+  for (const options of ["--restart=always", "--rm", "--replace", "--name=x", "--memory 1g", "-d", "--"])
+    assert.throws(() => read(options), { code: "plugin-parameters" }, options);
+
+  read("--memory=1g --read-only --pids-limit=50");
+});

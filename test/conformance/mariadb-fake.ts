@@ -1,0 +1,40 @@
+// MariaDB 10.11 for a fake world. The server is the world's daemon.
+
+import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
+
+const SOCKET = "/run/mysqld/mysqld.sock";
+/** Stands for crash recovery, during which the socket is closed. */
+const RECOVERY_MS = 50;
+
+const ERRORS = {
+  closed: `Can't connect to local server through socket '${SOCKET}' (2)`,
+  login: "Access denied for user 'mysql'@'localhost'",
+  connections: "Too many connections",
+} as const;
+
+export function mariadbService(): TruthfulService {
+  let refusal: "login" | "connections" | undefined;
+  let opensAtMs: number | undefined;
+
+  const admin: ScriptedRun = () => {
+    opensAtMs = world.daemon() && (opensAtMs ?? world.nowMs() + RECOVERY_MS);
+    const error = opensAtMs === undefined || world.nowMs() < opensAtMs ? "closed" : refusal;
+    if (error === undefined) return { stdout: "mysqld is alive\n" };
+
+    const stderr = `\u0007mariadb-admin: connect to server at 'localhost' failed\nerror: '${ERRORS[error]}'\n`;
+    return { code: error === "closed" ? 1 : 0, stderr };
+  };
+
+  const world: FakeWorld = createFakeWorld({
+    commands: { "mariadb-admin": admin, mariadbd: () => ({}), pgrep: () => ({ code: 1 }), test: () => ({}) },
+    files: { "/etc/mysql/my.cnf": "[mysqld]\n", "/var/lib/mysql/mysql/db.frm": "" },
+  });
+  return {
+    world,
+    state: () => (world.daemon() === undefined ? "stopped" : "running"),
+    busy(how) {
+      refusal = how;
+    },
+    save() {},
+  };
+}

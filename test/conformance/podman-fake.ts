@@ -1,0 +1,87 @@
+// Podman 4.3 for a fake world, with the processes and the pid file of each container.
+
+import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
+import { fakeKill, hideProcess, showProcess } from "./process-fake.ts";
+
+export interface FakeContainer {
+  readonly id: string;
+  readonly name: string;
+  readonly owner: string;
+  pid: number;
+  status: "running" | "paused" | "exited";
+}
+
+type Reply = ReturnType<ScriptedRun>;
+
+const failure = (message: string): Reply => ({ code: 125, stderr: `Error: ${message}\n` });
+
+export class FakePodman implements TruthfulService {
+  readonly containers = new Set<FakeContainer>();
+  /** Set while every command fails. */
+  isBroken = false;
+  #isHung = false;
+  #created = 0;
+
+  readonly world: FakeWorld = createFakeWorld({
+    commands: {
+      podman: (args) => (this.isBroken ? failure("database is locked") : this.#podman(args)),
+      kill: fakeKill((pid, signal) => {
+        const container = [...this.containers].find((one) => one.pid === pid);
+        if (container !== undefined && (signal === "KILL" || !this.#isHung)) this.#end(container);
+        return container !== undefined;
+      }),
+      test: () => ({}),
+    },
+  });
+
+  readonly state = () => ([...this.containers].some(({ pid }) => pid > 0) ? "running" : "stopped");
+  readonly save = () => {};
+
+  readonly kill = () => {
+    for (const container of this.containers) this.#end(container);
+  };
+
+  readonly hang = () => {
+    this.#isHung = true;
+  };
+
+  #end(container: FakeContainer): void {
+    for (const pid of [container.pid, container.pid - 1]) hideProcess(this.world, pid);
+    Object.assign(container, { pid: 0, status: "exited" });
+  }
+
+  #run(args: readonly string[]): Reply {
+    const option = (key: string) => args.find((word) => word.startsWith(key))?.slice(key.length) ?? "";
+    const [name, pidFile] = [option("--name="), option("--pidfile=")];
+    if ([...this.containers].some((one) => one.name === name))
+      return failure(`creating container storage: the container name "${name}" is already in use`);
+
+    this.#created += 1;
+    const pid = 3_000 + 2 * this.#created;
+    const id = `${this.#created}`.padStart(64, "c");
+    this.containers.add({ id, name, owner: option("--label=systole.resource="), pid, status: "running" });
+    showProcess(this.world, pid - 1, ["/usr/bin/conmon", "-p", pidFile]);
+    showProcess(this.world, pid, ["server"], "S", pid - 1);
+    this.world.files.set(pidFile, `${pid}`);
+    return { stdout: `${id}\n` };
+  }
+
+  #podman(args: readonly string[]): Reply {
+    const [command] = args;
+    if (command === "run") return this.#run(args);
+    if (command === "image") return {};
+
+    const wanted = command === "exec" ? args[1] : args.at(-1);
+    const container = [...this.containers].find(({ id, name }) => id === wanted || name === wanted);
+    if (container === undefined) return failure(`no such container ${wanted}`);
+
+    const { id, name, status, pid, owner } = container;
+    if (command === "container") return { stdout: `${id} ${name} ${status} ${pid} ${pid > 0 ? 0 : 137} ${owner}\n` };
+    if (command === "stop" && status === "paused") return failure("container state improper");
+
+    if (command === "unpause") container.status = "running";
+    if (command === "stop" || command === "rm") this.#end(container);
+    if (command === "rm") this.containers.delete(container);
+    return {};
+  }
+}

@@ -1,0 +1,82 @@
+// The agent virtual-machine: its kit, and behaviour that neither the kit nor the test with a real libvirt covers.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { testResourceAgent } from "systole/sdk/testing";
+import virtualMachine from "../../plugins/agents/virtual-machine.ts";
+import { parseMonitorResult } from "../../sdk/monitor-result.ts";
+import { FakeLibvirt } from "./libvirt-fake.ts";
+import { showProcess } from "./process-fake.ts";
+
+const { spec } = virtualMachine;
+
+testResourceAgent(virtualMachine, {
+  parameters: { name: "guest", definition: "/srv/guest.xml" },
+  sibling: { name: "other", definition: "/srv/other.xml" },
+  world: () => new FakeLibvirt(),
+});
+
+function machine(name = "guest") {
+  const libvirt = new FakeLibvirt();
+  const params = { name, definition: "/srv/guest.xml", migrationUri: "qemu+ssh://{node}/system" };
+  return { libvirt, ctx: () => libvirt.world.context(params) };
+}
+
+test("a definition of another domain is not started, because no stop would find it", async () => {
+  const { libvirt, ctx } = machine("template");
+  await assert.rejects(spec.start(ctx()), /defines guest/);
+  assert.equal(libvirt.state(), "stopped");
+});
+
+test("a paused guest is unavailable, and a stop never resumes it", async () => {
+  const { libvirt, ctx } = machine();
+  await spec.start(ctx());
+  Object.assign(libvirt.domains.get("guest") ?? {}, { state: "paused (migrating)" });
+  const before = libvirt.world.commands.length;
+
+  const seen = parseMonitorResult(await spec.monitor(ctx()));
+  assert.ok(seen?.state === "running" && seen.report?.unavailable);
+  await assert.rejects(async () => await spec.migration?.from(ctx(), "node2"), /has not arrived/);
+
+  await spec.stop(ctx());
+  assert.equal(libvirt.state(), "stopped");
+  assert.doesNotMatch(libvirt.world.commands.slice(before).join("\n"), /resume|shutdown/);
+});
+
+test("a failed migration aborts its job, and tells the reason", async () => {
+  const { libvirt, ctx } = machine();
+  await spec.start(ctx());
+  libvirt.canMigrate = false;
+
+  await assert.rejects(async () => await spec.migration?.to(ctx(), "node2"), /Host key verification failed/);
+  assert.match(libvirt.world.commands.slice(-2).join("\n"), /guest qemu\+ssh:\/\/node2\/system\n.*domjobabort guest$/);
+});
+
+test("a stale pid file does not make another guest this one", async () => {
+  const { libvirt, ctx } = machine();
+  libvirt.isDown = true;
+  libvirt.world.files.set("/run/libvirt/qemu/guest.pid", "77");
+  showProcess(libvirt.world, 77, ["qemu-system-x86_64", "-name", "guest=guest2,debug-threads=on"]);
+
+  assert.equal(await spec.monitor(ctx()), "stopped");
+  await spec.stop(ctx());
+  assert.ok(!libvirt.world.commands.some((line) => line.startsWith("kill")));
+});
+
+test("the preflight finds a stopped libvirtd, and missing bridges, networks and disks", async () => {
+  const { libvirt, ctx } = machine();
+  const withDevice = async (device: string) => {
+    libvirt.world.files.set("/srv/guest.xml", `<domain><name>guest</name><devices>${device}</devices></domain>`);
+    const result = await spec.preflight?.(ctx());
+    return typeof result === "object" && "notReady" in result ? (result.path ?? result.cause) : result;
+  };
+
+  assert.equal(await withDevice(`<interface type="bridge"><source bridge="br0"/></interface>`), "interface");
+  assert.equal(await withDevice("<interface type='network'><source network='default'/></interface>"), "interface");
+  assert.equal(await withDevice("<disk type='block'>\n<source dev='/dev/vg/guest'/></disk>"), "/dev/vg/guest");
+  assert.equal(await withDevice("<disk type='file'><source file='/a.iso' startupPolicy='optional'/></disk>"), "ready");
+  assert.equal(await withDevice("<serial type='file'><source file='/var/log/guest'/></serial>"), "ready");
+
+  libvirt.isDown = true;
+  assert.equal(await withDevice(""), "/run/libvirt");
+});
