@@ -1,5 +1,6 @@
-// Generates docs/sdk.md from the package's types and from the tables of the bundler and the sandbox.
+// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, and the tables of the bundler and the sandbox.
 
+import { readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { workingExports, workingZxExports } from "../../runtime/build-sandbox-surface.ts";
@@ -17,6 +18,18 @@ const MODULES = [
     summary: "A cluster in virtual time and fake devices, for tests.",
   },
 ];
+
+export const EXAMPLES_DIRECTORY = join(ROOT, "test/docs/sdk-examples");
+
+/** The source of each example, by what it shows: `defineArbiter` or `ctx.run`. */
+export const EXAMPLES: ReadonlyMap<string, string> = new Map(
+  readdirSync(EXAMPLES_DIRECTORY)
+    .filter((file) => file.endsWith(".ts"))
+    .sort()
+    .map((file) => [basename(file, ".ts"), readFileSync(join(EXAMPLES_DIRECTORY, file), "utf8")]),
+);
+
+const fenced = (source: string): string => `\`\`\`ts\n${source}\`\`\``;
 
 const listed = (names: Iterable<string>): string => [...names].map((name) => `\`${name}\``).join(", ");
 
@@ -54,9 +67,22 @@ function globalsSection(): string {
   return `## Globals\n\nBesides those of JavaScript itself: ${listed([...names].sort())}.`;
 }
 
-/** Overloads of a function share one heading. */
+function capabilitiesSection(): string {
+  const examples = [...EXAMPLES].filter(([name]) => name.startsWith("ctx."));
+  const opening =
+    "An example for each member of [`ctx`](#context), with the `permissions` that the plugin declares for it.";
+  return ["## Using ctx", opening, ...examples.map(([name, source]) => `### ${name}\n\n${fenced(source)}`)].join(
+    "\n\n",
+  );
+}
+
+/** Overloads of a function share one heading and one example. */
 function entries(all: readonly Exported[]): string[] {
-  return all.map(({ name, markdown }, at) => (all[at - 1]?.name === name ? markdown : `### ${name}\n\n${markdown}`));
+  return all.flatMap(({ name, markdown }, at) => {
+    const example = all[at + 1]?.name === name ? undefined : EXAMPLES.get(name);
+    const heading = all[at - 1]?.name === name ? [] : [`### ${name}`];
+    return [...heading, markdown, ...(example === undefined ? [] : [fenced(example)])];
+  });
 }
 
 /** The name of a file, with its directory where the name alone is ambiguous. */
@@ -82,6 +108,6 @@ export function sdkPage(): string {
 
 This page is generated from the types of the SDK. To begin, read [Write a plugin](write-a-plugin.md).
 
-[Modules](#modules) · [Globals](#globals) · ${MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`).join(" · ")}`;
-  return `${[opening, modulesSection(), globalsSection(), ...MODULES.map(moduleSection)].join("\n\n")}\n`;
+[Modules](#modules) · [Globals](#globals) · [Using ctx](#using-ctx) · ${MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`).join(" · ")}`;
+  return `${[opening, modulesSection(), globalsSection(), capabilitiesSection(), ...MODULES.map(moduleSection)].join("\n\n")}\n`;
 }
