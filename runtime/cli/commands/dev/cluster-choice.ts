@@ -11,8 +11,6 @@ import { socketPath } from "../../options.ts";
 import { type DevFlags, develop } from "./handlers.ts";
 import { withThrowawayCluster } from "./throwaway.ts";
 
-export type ChoiceFlags = DevFlags & { readonly throwaway?: true };
-
 /** What cannot be looked at may exist. */
 function mayExist(path: string): boolean {
   try {
@@ -41,7 +39,7 @@ async function developOnNode(io: CliIo, flags: DevFlags, spec: string): Promise<
 }
 
 /** Runs until Ctrl-C. */
-export async function developInCluster(io: CliIo, flags: ChoiceFlags, spec: string): Promise<void> {
+export async function developInCluster(io: CliIo, flags: DevFlags, spec: string): Promise<void> {
   // Only the configuration of a node can grant full trust.
   if (!flags.throwaway && (flags.fullTrust || hasNode(io, flags))) return await developOnNode(io, flags, spec);
 
@@ -56,6 +54,6 @@ export async function developInCluster(io: CliIo, flags: ChoiceFlags, spec: stri
       "Its resources really run on this machine. When this command ends, they are stopped and the cluster is removed.\n",
     );
     io.out(`To create one, in another terminal:\n  export SYSTOLE_SOCKET=${socket}\n`);
-    await develop(io, { ...flags, socket }, spec);
+    await develop(io, { ...flags, socket, throwaway: true }, spec);
   });
 }

@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
 import { changeVerb } from "../../options.ts";
-import type { ChoiceFlags } from "./cluster-choice.ts";
+import type { DevFlags } from "./handlers.ts";
 
 export function devCommand(io: CliIo): Command {
   return changeVerb(
@@ -21,7 +21,7 @@ export function devCommand(io: CliIo): Command {
     )
     .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
     .option("--allow-older-nodes", "continue even if it may use features that nodes of an older release lack")
-    .action(async (spec: string, options: ChoiceFlags) =>
+    .action(async (spec: string, options: DevFlags) =>
       (await import("./cluster-choice.ts")).developInCluster(io, options, spec),
     );
 }

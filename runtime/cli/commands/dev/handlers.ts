@@ -30,6 +30,7 @@ const TAKEOVER_WAIT_MS = 5_000;
 const UNCHANGED = "The plugin has not changed.";
 
 export interface DevFlags extends ChangeOptions {
+  readonly throwaway?: true;
   readonly fullTrust?: true;
   readonly allowOlderNodes?: true;
 }
@@ -51,7 +52,8 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
         : install(io, options, session, spec, approve));
       events.plugin = name;
       const where = options.fullTrust ? `${session.hello.node} alone` : `all nodes of cluster ${session.hello.cluster}`;
-      io.out(`Watching ${directory}. Each change goes to ${where}; Ctrl-C ends it, and ${name} stays as it is then.\n`);
+      const ending = options.throwaway ? "the cluster with it" : `${name} stays as it is then`;
+      io.out(`Watching ${directory}. Each change goes to ${where}; Ctrl-C ends it, and ${ending}.\n`);
       void showCalls(io, session, { kind, name });
       const ended = session.closed.then((cause) => {
         throw new Error(cause);
