@@ -29,7 +29,8 @@ test("each define function and each capability has an example that uses it", () 
   const functions = Object.keys(sdk).filter((name) => name.startsWith("define"));
   // The type of a fake context requires every capability, except the one of transports.
   const members = [...Object.keys(createFakeWorld().context({})), "corosync"];
-  const capabilities = members.filter((name) => !["params", "node", "resource"].includes(name));
+  // The first three are plain values. `dns` is not in the type of `ctx`: it only serves node:dns.
+  const capabilities = members.filter((name) => !["params", "node", "resource", "dns"].includes(name));
   const subjects = [...functions, ...capabilities.map((name) => `ctx.${name}`)];
   assert.deepEqual([...EXAMPLES.keys()], subjects.sort(), `there must be one file for each in ${EXAMPLES_DIRECTORY}`);
 
