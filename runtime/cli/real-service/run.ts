@@ -16,10 +16,11 @@ function program(): string[] {
   return [process.execPath, ...(file.endsWith(".ts") ? ["--import", import.meta.resolve("tsx")] : []), file];
 }
 
-/** The release with the packages beside it, Node.js, and the plugin. */
-function neededDirectories({ module }: Request["source"]): string[] {
+/** The release with the packages beside it, Node.js, and the compiled module of a plugin with full trust. Any other plugin travels in the request. */
+function ownDirectories({ module, fullTrust }: Request["source"]): string[] {
   const release = dirname(releaseFile("package.json", "../package.json"));
-  return [release.replace(/(?<=\/node_modules)\/.*/, ""), dirname(process.execPath), dirname(module)];
+  const compiled = fullTrust ? [dirname(module)] : [];
+  return [release.replace(/(?<=\/node_modules)\/.*/, ""), dirname(process.execPath), ...compiled];
 }
 
 function refusal(why: string): SystoleError {
@@ -29,13 +30,14 @@ function refusal(why: string): SystoleError {
   });
 }
 
-/** Resolves when no process of the isolation is left. */
+/** `directories`: those that must be visible inside, even below /tmp. Resolves when no process of the isolation is left. */
 export async function checkRealService(
   request: Omit<Request, "outside">,
+  directories: readonly string[],
   onRule: (rule: string) => void,
 ): Promise<RealReport> {
   if (process.platform !== "linux") throw refusal(`this is ${process.platform}.`);
-  const { child, outside } = await startIsolated(program(), neededDirectories(request.source));
+  const { child, outside } = await startIsolated(program(), [...ownDirectories(request.source), ...directories]);
 
   let stderr = "";
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {

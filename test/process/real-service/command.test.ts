@@ -1,14 +1,29 @@
 // The output, exit codes and refusals of `systole conform --real`, and its subtests in `node:test`.
 
 import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, test } from "node:test";
 import { conformRealService } from "systole/testing";
+import { REAL_RULES } from "../../../runtime/cli/real-service/rules.ts";
+import { CHECKS } from "../../../runtime/cli/real-service/verdicts.ts";
+import { readPage } from "../../docs/pages.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
 import { attempt } from "../../lab/command.ts";
 import { requires } from "../../lab/requires.ts";
 import { ROOT } from "../../runner/suites.ts";
 
 const ROLES = "test/process/real-service/roles.ts";
+
+const TRUSTED_PACKAGE = { name: "forgetful", type: "module", main: "forgetful.ts", systole: { fullTrust: true } };
+const FORGETFUL = `import { spawn } from "node:child_process";
+import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "forgetful", summary: "Never ends its process", parameters: Type.Object({}),
+  monitor: async ({ state }) => ((await state.get("on")) ? "running" : "stopped"),
+  async start({ state }) { spawn("sleep", ["infinity"], { stdio: "ignore" }); await state.set("on", "yes"); },
+  stop: ({ state }) => state.remove("on"),
+});`;
 
 const conform = (...words: string[]) => attempt([process.execPath, PROGRAM, "conform", ...words], { cwd: ROOT });
 
@@ -19,6 +34,17 @@ test("wrong flags are usage errors", async () => {
     ["dummy", "--real", "--rule", "start-work"],
   ])
     assert.equal((await conform(...words)).code, 64, words.join(" "));
+});
+
+test("the manual names only rules that are checked, and states those of its own", () => {
+  const { text } = readPage("docs/real-service.md");
+  const named = [...text.matchAll(/(?<=^\|.*)`([a-z]+(?:-[a-z]+)+)`/gm)].map(([, rule = ""]) => rule);
+
+  assert.deepEqual(
+    named.filter((rule) => !(rule in CHECKS)),
+    [],
+  );
+  for (const [rule, { law }] of Object.entries(REAL_RULES)) assert.ok(text.includes(`| \`${rule}\` | ${law} |`), rule);
 });
 
 describe("in isolation", { skip: requires("namespaces", "overlays"), concurrency: 2 }, () => {
@@ -49,6 +75,21 @@ describe("in isolation", { skip: requires("namespaces", "overlays"), concurrency
       code: "conform-failed",
       message: /no space/,
     });
+  });
+
+  test("a plugin with full trust below /tmp sees its directory alone, and its own children are the service", async (t) => {
+    const parent = mkdtempSync("/tmp/systole-real-");
+    t.after(() => rmSync(parent, { recursive: true }));
+    const project = join(parent, "forgetful");
+    mkdirSync(project);
+    writeFileSync(join(parent, "other"), "");
+    writeFileSync(join(project, "package.json"), JSON.stringify(TRUSTED_PACKAGE));
+    writeFileSync(join(project, "forgetful.ts"), FORGETFUL);
+
+    const setup = `test -e ${project}/package.json; test ! -e ${parent}/other`;
+    const { verdicts } = await conformRealService(project, { setup, fullTrust: true, rules: ["stop-leaves-nothing"] });
+
+    assert.match(JSON.stringify(verdicts), /^\[{"rule":"stop-leaves-nothing","is":"broken".*\(sleep\)/);
   });
 
   test("testRealService passes, fails and skips one subtest for each rule", async () => {

@@ -1,5 +1,7 @@
 // Implements `systole conform --real`: reads its flags, and prints the verdicts.
 
+import { statSync } from "node:fs";
+import { dirname } from "node:path";
 import { formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
 import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
@@ -39,6 +41,13 @@ function checkRuleNames(names: readonly string[]): void {
   throw new SystoleError("usage", `--real has no rule ${unknown}.${hint}`);
 }
 
+/** None for a bundled agent. */
+function pluginDirectories(spec: string): string[] {
+  const facts = statSync(spec, { throwIfNoEntry: false });
+  if (facts === undefined) return [];
+  return [facts.isDirectory() ? spec : dirname(spec)];
+}
+
 function formatReport({ plugin, verdicts, needs }: RealReport): string {
   const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [formatFinding(verdict.finding)] : []));
   const kept = verdicts.flatMap(({ is, rule }) => (is === "kept" ? [rule] : []));
@@ -71,6 +80,7 @@ export async function conformReal(io: CliIo, flags: RealFlags, spec: string): Pr
   };
   const report = await checkRealService(
     { source, parameters, skipped, ...given({ sibling, setup, rules }) },
+    pluginDirectories(spec),
     showProgress,
   );
 
