@@ -54,6 +54,8 @@ const LONG = [
   "interop/differential.test.ts",
   "interop/redis.test.ts",
   "interop/second-fault.test.ts",
+  "interop/real-service/agents.test.ts",
+  "process/real-service/planted.test.ts",
   "conformance/sandbox/hostile.test.ts",
   "process/chaos.test.ts",
   "process/upgrade.test.ts",

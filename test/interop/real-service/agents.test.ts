@@ -1,4 +1,4 @@
-// Each bundled agent and each template passes `systole conform --real`. The rules that wait for timeouts run only in `npm run soak -- conform`.
+// Each bundled agent and each template passes `systole conform --real`. Only `npm run soak -- conform` checks all rules.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -8,17 +8,16 @@ import { requires } from "../../lab/requires.ts";
 import { REAL_AGENTS, type RealAgent } from "./agents.ts";
 
 const IS_SOAK = process.env["SYSTOLE_ALL_RULES"] === "1";
-const SLOW_RULES = ["busy-is-not-failed", "paused-is-not-stopped", "frozen-is-failed", "stays-stopped"];
-const skippedRules = IS_SOAK ? {} : Object.fromEntries(SLOW_RULES.map((rule) => [rule, "only in the soak"]));
 const EVERY_SERVICE = ["stopped-at-first", "start-works", "start-again", "stop-again", "declares-what-it-uses"];
+const QUICK_RULES = [...EVERY_SERVICE, "ignores-warnings", "promote-works", "recovers-from-a-crash"];
 
 async function check(name: string, agent: RealAgent): Promise<void> {
-  const skip = { ...skippedRules, ...agent.skip };
-  const { verdicts, needs } = await conformRealService(agent.file ?? name, { ...agent, skip });
+  const setup = IS_SOAK ? agent : { ...agent, rules: QUICK_RULES };
+  const { verdicts, needs } = await conformRealService(agent.file ?? name, setup);
 
   const wanted = agent.needs === undefined ? [...EVERY_SERVICE, ...(agent.keeps ?? [])] : [];
   const missing = wanted
-    .filter((rule) => !(rule in skip))
+    .filter((rule) => IS_SOAK || QUICK_RULES.includes(rule))
     .map((rule) => verdicts.find((verdict) => verdict.rule === rule) ?? { rule, is: "absent" })
     .filter(({ is }) => is !== "kept");
   const broken = verdicts.filter(({ is }) => is === "broken");

@@ -12,34 +12,38 @@ const ROLES = new URL("roles.ts", import.meta.url);
 const SUPERVISOR = `(until [ -e /run/wanted ]; do sleep 0.1; done
   while sleep 0.5; do pgrep -f 'daemon[.]mjs' || "$NODE" "$DIRECTORY"/daemon.m*s /tmp/7001.json; done) &`;
 
-const SHOP_MISTAKES = {
-  "ignores the HTTP status": "sees-http-errors",
-  "reads only the first chunk": "reads-whole-replies",
-  "compares stdout and stderr": "ignores-warnings",
-  "reads its configuration to stop": "stop-needs-no-file",
-  "probes by its configuration": "probes-without-software",
-  "kills by name": "stops-no-other",
-  "starts a helper and forgets it": "stop-leaves-nothing",
-  "leaves it to a supervisor": "stays-stopped",
-  "only looks for the process": "frozen-is-failed",
-  "gives up after half a second": "busy-is-not-failed",
-  "takes any trouble for stopped": "unseen-is-not-stopped errors-are-not-stopped paused-is-not-stopped",
-  "never kills": "stops-a-hung-service",
-  "overlooks the worker": "sees-what-is-left",
-  "trusts its own state": "sees-its-death",
-  "trusts a variable": "forgets-nothing",
-  "keeps a lock": "recovers-from-a-crash",
-  "refuses a second start": "start-again",
-  "refuses a second stop": "stop-again",
-  "reads an undeclared file": "declares-what-it-uses",
-};
+/** The rules that each mistake violates. Mistakes that do not hide each other share a run, which also shows that a violation spoils no later check. */
+type Run = Readonly<Record<string, readonly string[]>>;
 
-const ROLE_MISTAKES = {
-  "starts promoted": "starts-unpromoted",
-  "keeps its role in a crash": "restarts-unpromoted",
-  "promotes nothing": "promote-needs-a-service",
-  "refuses a second demotion": "demote-works",
-};
+const SHOP_RUNS: readonly Run[] = [
+  {
+    "refuses a second start": ["start-again"],
+    "compares stdout and stderr": ["ignores-warnings"],
+    "reads only the first chunk": ["reads-whole-replies"],
+    "ignores the HTTP status": ["sees-http-errors"],
+    "kills by name": ["stops-no-other"],
+    "probes by its configuration": ["probes-without-software"],
+    "reads its configuration to stop": ["stop-needs-no-file"],
+    "overlooks the worker": ["sees-what-is-left"],
+    "reads an undeclared file": ["declares-what-it-uses"],
+  },
+  { "gives up after half a second": ["busy-is-not-failed"], "never kills": ["stops-a-hung-service"] },
+  { "refuses a second stop": ["stop-again"], "only looks for the process": ["frozen-is-failed"] },
+  { "takes any trouble for stopped": ["unseen-is-not-stopped", "errors-are-not-stopped", "paused-is-not-stopped"] },
+  { "starts a helper and forgets it": ["stop-leaves-nothing"] },
+  { "leaves it to a supervisor": ["stays-stopped"] },
+  { "trusts its own state": ["sees-its-death"] },
+  { "trusts a variable": ["forgets-nothing"] },
+  { "keeps a lock": ["recovers-from-a-crash"] },
+];
+
+const ROLE_RUNS: readonly Run[] = [
+  { "promotes nothing": ["promote-needs-a-service"], "refuses a second demotion": ["demote-works"] },
+  { "starts promoted": ["starts-unpromoted"] },
+  { "keeps its role in a crash": ["restarts-unpromoted"] },
+];
+
+const rulesOf = (...runs: readonly Run[]): string[] => runs.flatMap((run) => Object.values(run).flat()).sort();
 
 function shop(mistake: string): RealServiceSetup {
   const script = new URL("daemon.mjs", import.meta.url).pathname;
@@ -68,24 +72,26 @@ describe("planted mistakes", { skip, concurrency: 3 }, () => {
       report.verdicts.map(({ rule }) => rule),
       JSON.stringify(report),
     );
-    for (const rule of Object.values(SHOP_MISTAKES).join(" ").split(" "))
-      assert.ok(rulesThatAre("kept", report).includes(rule), rule);
+    for (const rule of rulesOf(...SHOP_RUNS)) assert.ok(rulesThatAre("kept", report).includes(rule), rule);
   });
 
   test("the correct promotable agent keeps the rules for roles", async () => {
-    const rules = Object.values(ROLE_MISTAKES);
+    const rules = rulesOf(...ROLE_RUNS);
     const report = await conformRealService(ROLES, { rules });
 
-    assert.deepEqual(rulesThatAre("kept", report).sort(), rules.sort(), JSON.stringify(report));
+    assert.deepEqual(rulesThatAre("kept", report).sort(), rules, JSON.stringify(report));
   });
 
-  for (const [mistake, names] of Object.entries({ ...SHOP_MISTAKES, ...ROLE_MISTAKES }))
-    test(`an agent that ${mistake} violates ${names}`, async () => {
-      const rules = names.split(" ");
-      const report = await (mistake in ROLE_MISTAKES
+  for (const run of [...SHOP_RUNS, ...ROLE_RUNS]) {
+    const mistake = Object.keys(run).join(", ");
+
+    test(`an agent that ${mistake}`, async () => {
+      const rules = rulesOf(run);
+      const report = await (ROLE_RUNS.includes(run)
         ? conformRealService(ROLES, { parameters: { mistake }, rules })
         : conformRealService(SHOP, { ...shop(mistake), rules }));
 
-      assert.deepEqual(rulesThatAre("broken", report), rules, JSON.stringify(report));
+      assert.deepEqual(rulesThatAre("broken", report).sort(), rules, JSON.stringify(report));
     });
+  }
 });

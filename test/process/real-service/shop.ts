@@ -1,4 +1,4 @@
-// A correct agent for daemon.mjs, into which the parameter `mistake` plants one fault.
+// A correct agent for daemon.mjs, into which the parameter `mistake` plants faults.
 
 import { type Context, defineResourceAgent, pollUntil, type Static, Type } from "systole/sdk";
 
@@ -7,7 +7,7 @@ const parameters = Type.Object({
   script: Type.String({ description: "The server" }),
   configuration: Type.String({ description: "Its configuration" }),
   port: Type.Integer({ description: "Its port" }),
-  mistake: Type.String({ description: "The planted fault", default: "" }),
+  mistake: Type.String({ description: "The planted faults", default: "" }),
 });
 
 const permissions = {
@@ -28,19 +28,19 @@ async function rawReply({ params, tcp }: Ctx): Promise<string> {
   let reply = "";
   for (let chunk = await connection.read(); chunk !== undefined; chunk = await connection.read()) {
     reply += new TextDecoder().decode(chunk);
-    if (params.mistake === "reads only the first chunk") break;
+    if (params.mistake.includes("reads only the first chunk")) break;
   }
   return reply;
 }
 
 async function isHealthy(ctx: Ctx): Promise<boolean> {
   const { mistake, port } = ctx.params;
-  const timeoutMs = mistake === "gives up after half a second" ? 500 : Math.ceil(ctx.remainingMs() * 0.9);
+  const timeoutMs = mistake.includes("gives up after half a second") ? 500 : Math.ceil(ctx.remainingMs() * 0.9);
   const { status } = await ctx.fetch(`http://127.0.0.1:${port}/`, { timeoutMs });
-  if (status !== 200 && mistake !== "ignores the HTTP status") return false;
+  if (status !== 200 && !mistake.includes("ignores the HTTP status")) return false;
 
   const { stdout, stderr } = await ctx.run("echo", ["ok"]);
-  const output = mistake === "compares stdout and stderr" ? stdout + stderr : stdout;
+  const output = mistake.includes("compares stdout and stderr") ? stdout + stderr : stdout;
   return output === "ok\n" && (await rawReply(ctx)).endsWith("healthy\n");
 }
 
@@ -48,33 +48,35 @@ async function monitor(ctx: Ctx) {
   const { mistake, configuration } = ctx.params;
   const { identity, leftBehind } = await ctx.daemon.adopt();
 
-  if (mistake === "trusts its own state") return (await ctx.state.get("started")) ? "running" : "stopped";
-  if (mistake === "trusts a variable") return isStarted ? "running" : "stopped";
-  if (mistake === "probes by its configuration" && (await ctx.fs.readText(configuration)) === undefined)
+  if (mistake.includes("trusts its own state")) return (await ctx.state.get("started")) ? "running" : "stopped";
+  if (mistake.includes("trusts a variable")) return isStarted ? "running" : "stopped";
+  if (mistake.includes("probes by its configuration") && (await ctx.fs.readText(configuration)) === undefined)
     return { failed: "there is no configuration" };
-  if (mistake === "reads an undeclared file") await ctx.fs.readText("/etc/hostname").catch(() => undefined);
+  if (mistake.includes("reads an undeclared file")) await ctx.fs.readText("/etc/hostname").catch(() => undefined);
 
   if (identity === undefined)
-    return leftBehind.length === 0 || mistake === "overlooks the worker" ? "stopped" : { failed: "a worker is left" };
-  if (mistake === "only looks for the process") return "running";
+    return leftBehind.length === 0 || mistake.includes("overlooks the worker")
+      ? "stopped"
+      : { failed: "a worker is left" };
+  if (mistake.includes("only looks for the process")) return "running";
 
   const healthy = await isHealthy(ctx).catch(() => false);
   if (healthy) return "running";
-  return mistake === "takes any trouble for stopped" ? "stopped" : { failed: "it is not healthy" };
+  return mistake.includes("takes any trouble for stopped") ? "stopped" : { failed: "it is not healthy" };
 }
 
 async function start(ctx: Ctx): Promise<void> {
   const { mistake, program, script, configuration, port } = ctx.params;
-  if (mistake === "refuses a second start" && (await ctx.daemon.adopt()).identity !== undefined)
+  if (mistake.includes("refuses a second start") && (await ctx.daemon.adopt()).identity !== undefined)
     throw new Error("It is running already.");
-  if (mistake === "keeps a lock") {
+  if (mistake.includes("keeps a lock")) {
     if ((await ctx.state.get("lock")) !== undefined) throw new Error("It is locked.");
     await ctx.state.set("lock", "held");
   }
 
   await ctx.daemon.start(program, [script, configuration]);
-  if (mistake === "starts a helper and forgets it") await ctx.run("setsid", ["--fork", "sleep", "infinity"]);
-  if (mistake === "leaves it to a supervisor") await ctx.run("touch", ["/run/wanted"]);
+  if (mistake.includes("starts a helper and forgets it")) await ctx.run("setsid", ["--fork", "sleep", "infinity"]);
+  if (mistake.includes("leaves it to a supervisor")) await ctx.run("touch", ["/run/wanted"]);
 
   const answers = () => ctx.fetch(`http://127.0.0.1:${port}/`).then(Boolean, () => false);
   await pollUntil(ctx, { interval: 20 }, answers);
@@ -86,10 +88,10 @@ async function stop(ctx: Ctx): Promise<void> {
   const { mistake, script, configuration } = ctx.params;
   const { identity } = await ctx.daemon.adopt();
 
-  if (mistake === "reads its configuration to stop") JSON.parse((await ctx.fs.readText(configuration)) ?? "");
-  if (mistake === "kills by name") await ctx.run("pkill", ["-f", script], { allowFailure: true });
-  if (mistake === "refuses a second stop" && identity === undefined) throw new Error("It is not running.");
-  if (mistake === "never kills" && identity !== undefined) {
+  if (mistake.includes("reads its configuration to stop")) JSON.parse((await ctx.fs.readText(configuration)) ?? "");
+  if (mistake.includes("kills by name")) await ctx.run("pkill", ["-f", script], { allowFailure: true });
+  if (mistake.includes("refuses a second stop") && identity === undefined) throw new Error("It is not running.");
+  if (mistake.includes("never kills") && identity !== undefined) {
     await ctx.run("kill", ["-TERM", `${identity.pid}`]);
     await pollUntil(ctx, { interval: 50 }, async () => (await ctx.daemon.adopt()).identity === undefined);
   }
