@@ -61,10 +61,10 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
       debian: "mariadb-server",
       parameters: {
         configuration: file("my.cnf", "[mysqld]\ninnodb_log_file_size=8M\n"),
-        dataDirectory: join(directory, "mariadb"),
-        socket: join(directory, "mariadb/socket"),
+        dataDirectory: join(directory, "sql"),
+        socket: join(directory, "sql/socket"),
       },
-      before: `mariadb-install-db --defaults-file=${directory}/my.cnf --user=mysql --datadir=${directory}/mariadb --force >${directory}/install.log`,
+      before: `mariadb-install-db --defaults-file=${directory}/my.cnf --user=mysql --datadir=${directory}/sql --force >${directory}/install.log`,
     },
     postgresql: {
       program: "pg_ctlcluster",
