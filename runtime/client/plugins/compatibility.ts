@@ -126,11 +126,21 @@ export function level6Features({ permissions }: Pick<Manifest, "permissions">, b
   for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
     const isOptions = node.type === "ObjectExpression";
     const names = isOptions ? keysOf(node) : [...namesUsedBy(node), ...calledName(node)];
-    for (const name of names)
-      if ((isOptions ? options : members).has(name) && !isSystoleCode(Number(node["start"]))) found.add(`.${name}`);
+    const newer = [...names.filter((name) => (isOptions ? options : members).has(name)), ...commandTimeout(node)];
+    if (newer.length > 0 && !isSystoleCode(Number(node["start"]))) for (const name of newer) found.add(`.${name}`);
     for (const child of Object.values(node).flat()) if (isTree(child)) pending.push(child);
   }
   return [...found].sort();
+}
+
+/** `timeoutMs` is new only as an option of `run`. */
+function commandTimeout(node: Tree): string[] {
+  const { type, callee, arguments: args } = node;
+  if (type !== "CallExpression" || !isTree(callee) || !Array.isArray(args)) return [];
+
+  const isRun = [...calledName(node), ...namesUsedBy(callee)].includes("run");
+  const options = isRun ? args.filter(isTree).flatMap(keysOf) : [];
+  return options.filter((name) => name === "timeoutMs");
 }
 
 /** An imported function. The bundler numbers equal names. */

@@ -120,4 +120,8 @@ test("the check for older nodes finds what a plugin uses of this release, and no
     ),
     [".chown", ".dev", ".flush", ".localAddress"],
   );
+
+  assert.deepEqual(await featuresOf('(ctx) => [ctx.run("a", []), ctx.fetch("b", { timeoutMs: 1 })]'), []);
+  assert.deepEqual(await featuresOf('(ctx) => ctx.run("a", [], { timeoutMs: 1 })'), [".timeoutMs"]);
+  assert.deepEqual(await featuresOf('({ run }) => run("a", [], { timeoutMs: 1 })'), [".timeoutMs"]);
 });
