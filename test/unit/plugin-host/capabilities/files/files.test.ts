@@ -58,7 +58,7 @@ test("a symbolic link in a granted directory gives no further access", async () 
   symlinkSync(join(directory, "closed/secret"), inOpen("link"));
   await assert.rejects(files.readText(inOpen("folder/secret")), { code: "permission-denied" });
   await assert.rejects(files.remove(inOpen("folder/secret")), { code: "permission-denied" });
-  await assert.rejects(files.readText(inOpen("link")), { code: "generic" });
+  await assert.rejects(files.readText(inOpen("link")), { code: "permission-denied" });
   await files.writeText(inOpen("link"), "mine");
   assert.equal(readFileSync(join(directory, "closed/secret"), "utf8"), "secret", "the link was replaced, not followed");
 });
