@@ -9,12 +9,17 @@ export function withoutColours(text: string): string {
   return text.replace(/\u001b\[[0-9;]{0,32}m/g, "");
 }
 
-/** A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty if there is no output. */
-export function quotedOutput(output: string): string {
-  const line = withoutColours(output)
+/** A text as it appears within a quote. */
+export function asQuoted(text: string): string {
+  return withoutColours(text)
     .replace(/[\s\p{Cc}]+/gu, " ")
     .replaceAll("`", "'")
     .trim();
+}
+
+/** A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty if there is no output. */
+export function quotedOutput(output: string): string {
+  const line = asQuoted(output);
   if (line === "") return "";
 
   // The rest of a word that the cut divides may be that of a secret.

@@ -1,7 +1,8 @@
 // Redacts secrets from text, also in encoded forms: URL, Base64, hexadecimal, JSON and shell quoting.
 
 import { inspect } from "node:util";
-import { BLOT } from "../../model/secrets.ts";
+import { asQuoted } from "../../../sdk/quoted-output.ts";
+import { BLOT, isDistinctive } from "../../model/secrets.ts";
 
 /** Shorter pieces of a Base64 text could be anything. */
 const MIN_PIECE_LENGTH = 6;
@@ -71,6 +72,7 @@ function formsOf(secret: string): string[] {
     ...shellEncodings(secret),
     JSON.stringify(secret).slice(1, -1),
     inspected(secret),
+    ...[asQuoted(secret)].filter(isDistinctive),
     ...pieces,
     ...forAddress,
   ];
@@ -79,6 +81,14 @@ function formsOf(secret: string): string[] {
     ...others,
     ...(hexadecimal.length >= MIN_PIECE_LENGTH ? [hexadecimal, hexadecimal.toUpperCase()] : []),
   ];
+}
+
+/** The values of `NAME=value` lines, which a service gets one by one. Some readers of such a file remove the quotes. */
+function variableValues(secret: string): string[] {
+  const values = [...secret.matchAll(/^[ \t]*(?:export )?[A-Za-z_][\w.]*=(.*)$/gm)].map(([, value = ""]) =>
+    value.trim(),
+  );
+  return values.map((value) => value.replace(/^(["'])(.*)\1$/, "$2")).filter(isDistinctive);
 }
 
 /** Long forms are searched in pieces of this length. That bounds the work per position, and also finds a truncated secret. */
@@ -116,7 +126,7 @@ export class Redactor {
     this.#secrets.add(secret);
     // Output is logged line by line.
     const lines = secret.split(/\r?\n/).filter((line) => line.length >= MIN_PIECE_LENGTH);
-    for (const form of new Set([...formsOf(secret), ...lines]))
+    for (const form of new Set([...[secret, ...variableValues(secret)].flatMap(formsOf), ...lines]))
       for (const piece of piecesOf(form)) this.#addPiece(piece);
   }
 

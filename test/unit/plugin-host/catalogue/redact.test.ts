@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
+import { quotedOutput } from "../../../../sdk/quoted-output.ts";
 import { toScript } from "../../../../sdk/standard/commands/script.ts";
 
 const SECRETS = ["S3cr€t/+ &word"];
@@ -64,4 +65,16 @@ test("a secret is redacted as the parts of a URL and a shell script escape it", 
     for (const text of [...texts, ...written.flatMap(({ href, pathname, search }) => [href, pathname + search])])
       assert.doesNotMatch(redact(text, [secret]), /Zebra42/, text);
   }
+});
+
+test("each value of NAME=value lines is a secret, whatever its name, unless it could be anything", () => {
+  const secrets = [
+    '# shop\nDB_PW=kx81-blue\r\nPHRASE=two  `odd` words\nQUOTED="in quotes"\nWORKERS=1\nDEBUG=true\nNONE=',
+  ];
+  for (const value of ["kx81-blue", "two  `odd` words", "in quotes"]) {
+    assert.equal(redact(`got ${value}.`, secrets), "got ******.");
+    assert.equal(redact(encodeURIComponent(value), secrets), "******");
+    assert.equal(redact(quotedOutput(value), secrets), quotedOutput("******"));
+  }
+  assert.equal(redact("shop has 1 worker: true", secrets), "shop has 1 worker: true");
 });
