@@ -22,8 +22,8 @@ const Status = Type.Object({
 const Config = Type.Object({ vmstate: Text, smbios1: Text });
 const Task = Type.Object({ status: Type.String(), exitstatus: Text });
 
-/** In these states, the HA manager of Proxmox VE does not start a guest. */
-const HA_AT_REST = ["stopped", "disabled", "ignored"];
+/** In these states, the HA manager of Proxmox VE does not start a guest. Only an administrator ends `error`. */
+const HA_AT_REST = ["stopped", "disabled", "ignored", "error"];
 
 interface Guest {
   readonly api: Api;

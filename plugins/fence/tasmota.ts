@@ -60,9 +60,11 @@ class Tasmota implements Plug {
     // Firmware without PulseTime for this relay has no such member.
     if (pulse !== undefined && !(matchesSchema(Pulse, pulse) && pulse.Set === 0))
       throw this.#misconfigured(`may switch relay ${channel} back after a time`, `PulseTime${channel} 0`);
-    if ((await this.#command("PowerOnState")).get("PowerOnState") === ALWAYS_ON)
-      throw this.#misconfigured("keeps its relays on", "PowerOnState 3");
-    if ((await this.#command(`PowerLock${channel}`)).get(`PowerLock${channel}`) === "ON")
+
+    const settings = membersOf((await this.#command("Status")).get("Status"));
+    if (settings.get("PowerOnState") === ALWAYS_ON) throw this.#misconfigured("keeps its relays on", "PowerOnState 3");
+    // A binary number, whose last digit is relay 1. Older firmware has no locks.
+    if (String(settings.get("PowerLock") ?? "").at(-channel) === "1")
       throw this.#misconfigured(`has locked relay ${channel}`, `PowerLock${channel} 0`);
 
     const power = POWERS.get((await this.#relays()).get(channel));
@@ -117,7 +119,7 @@ class Tasmota implements Plug {
   }
 }
 
-const COMMANDS = ["Status%2011", "PowerOnState", "PowerLock*", "PulseTime*", "Power*%20ON", "Power*%20OFF"];
+const COMMANDS = ["Status", "Status%2011", "PulseTime*", "Power*%20ON", "Power*%20OFF"];
 
 export default defineFenceDevice({
   name: "tasmota",

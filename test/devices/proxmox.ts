@@ -136,6 +136,7 @@ export class FakeProxmox {
       return refusal(400, "Parameter verification failed.");
     if (guest.type === "lxc" && !this.#runs(guest)) return refusal(500, `CT ${guest.vmid} not running`);
 
+    if (guest.haState === "error") return this.#startTask(guest, "hastop", () => "ha-manager failed: exit code 255");
     if (guest.haState !== undefined) {
       // The task only files a request, which the HA manager carries out later.
       guest.haState = "request_stop";

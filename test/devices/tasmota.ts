@@ -38,16 +38,22 @@ export class FakeTasmota {
     return { [name]: this.stateTexts[this.outlets.reportedPower(relay) ?? "on"] };
   }
 
+  /** The locks are a binary number, with one digit for each relay. */
+  #settings(): object {
+    const digits = this.outlets.names.map((relay) => Number(this.locks.has(relay))).reverse();
+    const PowerLock = this.unknownCommands.has("powerlock") ? undefined : digits.join("");
+    return { Module: 0, PowerLock, PowerOnState: this.powerOnState };
+  }
+
   #execute(command: string): object | undefined {
     const [, name = "", index, value] = /^([a-z]+)(\d*)(?: (.*))?$/.exec(command) ?? [];
     const relay = index || "1";
     if (this.unknownCommands.has(name)) return undefined;
     if (name === "status" && value === "11")
       return { StatusSTS: Object.assign({ UptimeSec: 9 }, ...this.outlets.names.map((one) => this.#state(one))) };
-    if (name === "poweronstate") return { PowerOnState: this.powerOnState };
+    if (name === "status" && value === undefined) return { Status: this.#settings() };
     if (name === "pulsetime") return { [`PulseTime${relay}`]: { Set: this.pulseTimes.get(relay) ?? 0, Remaining: 0 } };
     if (!this.outlets.names.includes(relay)) return { Command: "Error" };
-    if (name === "powerlock") return { [`PowerLock${relay}`]: this.stateTexts[this.locks.has(relay) ? "on" : "off"] };
     if (name !== "power") return undefined;
 
     const isLocked = this.locks.has(relay) || this.powerOnState === 4;

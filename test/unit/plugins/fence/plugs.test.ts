@@ -113,6 +113,14 @@ test("a Tasmota whose settings undo or block a switch is refused while it is on"
   }
 });
 
+test("the lock of a Tasmota's relay concerns no other relay", async () => {
+  const plug = new FakeTasmota({ relays: 3 });
+  const { power } = setUp(tasmota, [plug]);
+  plug.locks.add("1");
+  await assert.rejects(power(`${A}/1`), { code: "not-configured" });
+  assert.deepEqual([await power(`${A}/2`), await power(`${A}/3`)], ["on", "on"]);
+});
+
 test("the status 200 of a Tasmota is no success", async () => {
   const plug = new FakeTasmota({ password });
   const { power, set } = setUp(tasmota, [plug]);

@@ -128,6 +128,17 @@ test("a guest of the HA manager is off only when that has stopped it", async () 
   assert.equal(await power("101"), "off");
 });
 
+test("a guest that the HA manager has given up is off if it is stopped", async () => {
+  const { mock, guest, power, set } = setUp();
+  guest.haState = "error";
+  await assert.rejects(set("101", "off"), /ha-manager failed/);
+  assert.equal(await power("101"), "on");
+
+  mock.outlets.switch("101", "off");
+  await set("101", "off");
+  assert.equal(await power("101"), "off");
+});
+
 test("a guest is identified by its SMBIOS UUID, and never by its name", async () => {
   const { identity, power } = setUp();
   assert.deepEqual(await identity("102"), { uuid: "00000000-0000-4000-8000-000000000102" });
