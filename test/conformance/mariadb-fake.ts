@@ -8,6 +8,7 @@ const RECOVERY_MS = 50;
 
 const ERRORS = {
   closed: `Can't connect to local server through socket '${SOCKET}' (2)`,
+  tls: "TLS/SSL error: tlsv1 alert protocol version",
   login: "Access denied for user 'mysql'@'localhost'",
   connections: "Too many connections",
 } as const;
@@ -16,13 +17,15 @@ export function mariadbService(): TruthfulService {
   let refusal: "login" | "connections" | undefined;
   let opensAtMs: number | undefined;
 
-  const admin: ScriptedRun = () => {
+  // The server offers only a version of TLS that the client refuses.
+  const admin: ScriptedRun = (args) => {
     opensAtMs = world.daemon() && (opensAtMs ?? world.nowMs() + RECOVERY_MS);
-    const error = opensAtMs === undefined || world.nowMs() < opensAtMs ? "closed" : refusal;
+    const whenOpen = args.includes("--skip-ssl") ? refusal : "tls";
+    const error = opensAtMs === undefined || world.nowMs() < opensAtMs ? "closed" : whenOpen;
     if (error === undefined) return { stdout: "mysqld is alive\n" };
 
     const stderr = `\u0007mariadb-admin: connect to server at 'localhost' failed\nerror: '${ERRORS[error]}'\n`;
-    return { code: error === "closed" ? 1 : 0, stderr };
+    return { code: error === "closed" || error === "tls" ? 1 : 0, stderr };
   };
 
   const world: FakeWorld = createFakeWorld({

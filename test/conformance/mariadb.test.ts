@@ -46,3 +46,24 @@ test("the preflight refuses an invalid value, and leaves an unknown option open"
   assert.equal(await verdict(0, "Unknown suffix 'x' used for variable 'innodb-buffer-pool-size'"), "notReady");
   assert.equal(await verdict(7, "mariadbd: unknown variable 'server_audit_logging=1'"), "unknown");
 });
+
+test("the preflight needs each directory to which the server writes, except the one that a start creates", async () => {
+  const missing = async (row: string, denied: string) => {
+    const world = worldWith({
+      mariadbd: () => ({ stdout: `aria-log-dir-path   /nonexistent/\nlog-bin-index   (No default value)\n${row}\n` }),
+      test: ([, path = ""]) => ({ code: path === denied || path.startsWith("/nonexistent") ? 1 : 0 }),
+    });
+    const result = await spec.preflight?.(world.context({ ...PARAMETERS, socket: "/run/db/socket" }));
+    return typeof result === "object" && "notReady" in result ? result.path : result;
+  };
+
+  for (const [row, path] of [
+    ["", "/srv/db"],
+    ["", "/srv/db/mysql"],
+    ["log-bin   /srv/binary logs/db", "/srv/binary logs"],
+    ["pid-file   /run/other/pid", "/run/other"],
+    ["tmpdir   /tmp:/scratch", "/scratch"],
+  ] as const)
+    assert.equal(await missing(row, path), path);
+  assert.equal(await missing("pid-file   /var/run/db/pid", "/var/run/db"), "ready");
+});

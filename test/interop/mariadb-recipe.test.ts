@@ -89,6 +89,8 @@ async function testDefaults(t: TestContext, db: RecipeService, node: ClusterNode
     await cluster.sh(node, "printf '[mysqld]\\ntmpdir=/missing\\n' > /etc/early.cnf");
     const early = await db.agentRun(node, "start mariadb --params configuration=/etc/early.cnf", EXIT.failure);
     assert.match(early, /its last output: `[^`]*\/missing/);
+    const foreseen = await db.agentRun(node, "preflight mariadb --params configuration=/etc/early.cnf", EXIT.failure);
+    assert.match(foreseen, /cannot write to \/missing/);
 
     const output = await db.agentRun(node, "start mariadb --params configuration=/etc/bad.cnf", EXIT.failure);
     assert.match(output, /its last output: `[^`]*no_such_option/);

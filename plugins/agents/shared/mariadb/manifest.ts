@@ -18,7 +18,7 @@ export const parameters = Type.Object({
 export const permissions = {
   daemon: ["{program} --defaults-file={configuration} --user={user} --datadir={dataDirectory} --socket={socket}"],
   run: [
-    "mariadb-admin --no-defaults --protocol=socket --socket={socket} --user={user} ping",
+    "mariadb-admin --no-defaults --skip-ssl --protocol=socket --socket={socket} --user={user} ping",
     "{program} --defaults-file={configuration} --print-defaults",
     "{program} --defaults-file={configuration} --user={user} --datadir=/nonexistent --help --verbose",
     "tail -n 100 *",
@@ -26,6 +26,7 @@ export const permissions = {
     "pgrep -x -u {user} mariadbd|mysqld",
     "test /proc/*/cwd -ef {dataDirectory}",
     "test -d /run/*",
+    "test -w /*",
     ...PID_PERMISSIONS.run,
   ],
   read: ["{configuration}", "{dataDirectory}/mysql", ...PID_PERMISSIONS.read],

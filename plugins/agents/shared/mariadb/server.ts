@@ -11,16 +11,21 @@ export function serverArguments({ params }: Ctx): string[] {
   return [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${dataDirectory}`, `--socket=${socket}`];
 }
 
-/** A directory below /run vanishes at each boot. */
+/** The directory of a file, if that is below /run and so vanishes at each boot. */
+export function runtimeDirectory(file: string): string | undefined {
+  return /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec(file)?.[1];
+}
+
 export async function createSocketDirectory({ params, run }: Ctx): Promise<void> {
-  const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec(params.socket) ?? [];
+  const directory = runtimeDirectory(params.socket);
   if (directory === undefined || (await run("test", ["-d", directory], { allowFailure: true })).code === 0) return;
   await run("install", ["-d", "-o", params.user, directory]);
 }
 
 /** Logs in as the system user, whom the socket identifies without a password. A refusal proves that the server works, too. */
 export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: number): Promise<Health> {
-  const args = ["--no-defaults", "--protocol=socket", `--socket=${socket}`, `--user=${user}`, "ping"];
+  // TLS protects nothing on a socket, and fails if the client cannot meet the server's settings.
+  const args = ["--no-defaults", "--skip-ssl", "--protocol=socket", `--socket=${socket}`, `--user=${user}`, "ping"];
   try {
     const { code, stdout, stderr } = await run("mariadb-admin", args, { user, timeoutMs, allowFailure: true });
     if (code === 0 && stdout.includes("is alive")) return "running";
