@@ -17,8 +17,8 @@ const definition = (name: string) => `<!-- <name>template</name> -->\n<domain ty
 
 export class FakeLibvirt implements TruthfulService {
   readonly domains = new Map<string, FakeDomain>();
-  /** The output of `dominfo`, if there is a persistent domain. */
-  persistent: string | undefined;
+  /** A domain that is defined, and shut off. */
+  persistent: { readonly name: string; readonly uuid: string } | undefined;
   isDown = false;
   canMigrate = true;
   #shutdownMs = 0;
@@ -70,7 +70,9 @@ export class FakeLibvirt implements TruthfulService {
   #virsh([command, ...args]: readonly string[]): Reply {
     const name = args.find((word) => !word.startsWith("-")) ?? "";
     if (command === "create") return this.#create(name);
-    if (command === "dominfo" && this.persistent !== undefined) return { stdout: this.persistent };
+    const { name: defined, uuid } = this.persistent ?? {};
+    if (command === "dominfo" && [defined, uuid].includes(name))
+      return { stdout: `Id:   -\nName:   ${defined}\nUUID:   ${uuid}\nPersistent:   yes\nAutostart:   disable\n` };
     if (command === "net-info") return failure(`failed to get network '${name}'`);
 
     const domain = this.domains.get(name);

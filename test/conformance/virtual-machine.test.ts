@@ -80,3 +80,18 @@ test("the preflight finds a stopped libvirtd, and missing bridges, networks and 
   libvirt.isDown = true;
   assert.equal(await withDevice(""), "/run/libvirt");
 });
+
+test("the preflight finds a persistent domain that shares only the name, or only the UUID", async () => {
+  const [own, other] = ["0000000a-0000-4000-8000-000000000001", "0000000a-0000-4000-8000-000000000002"];
+  const isReady = async (name: string, uuid: string, element = `<uuid>${own}</uuid>`) => {
+    const { libvirt, ctx } = machine();
+    libvirt.persistent = { name, uuid };
+    libvirt.world.files.set("/srv/guest.xml", `<domain><name>guest</name>${element}</domain>`);
+    return (await spec.preflight?.(ctx())) === "ready";
+  };
+
+  assert.deepEqual([await isReady("guest", own), await isReady("copy", other)], [true, true]);
+  assert.equal(await isReady("guest", own, `<uuid>${own.replaceAll("-", "").toUpperCase()}</uuid>`), true);
+  assert.deepEqual([await isReady("guest", other), await isReady("copy", own)], [false, false]);
+  assert.equal(await isReady("guest", own, ""), false);
+});

@@ -104,6 +104,10 @@ async function testStops(t: TestContext, vm: RecipeService): Promise<void> {
     await cluster.sh(node, "virsh autostart --disable guest; virsh start guest; virsh managedsave guest");
     assert.match(await vm.agentRun(node, `start ${AGENT}`, EXIT.failure), /managedsave-remove/);
     await cluster.sh(node, "test -s /var/lib/libvirt/qemu/save/guest.save; virsh managedsave-remove guest");
+
+    await cluster.sh(node, "sed '/<uuid>/s,<uuid>.*</uuid>,,' /srv/vm/guest.xml > /run/anonymous.xml");
+    const anonymous = "preflight virtual-machine --params name=guest definition=/run/anonymous.xml";
+    assert.match(await vm.agentRun(node, anonymous, EXIT.failure), /guest with the UUID/);
   });
 
   await t.test("while libvirtd hangs, the guest is degraded, and a stop still ends it", async () => {

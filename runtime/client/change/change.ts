@@ -20,6 +20,7 @@ import { estimateDowntime } from "./downtime.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
+import { unreadyTargets } from "./unready-targets.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
@@ -95,7 +96,7 @@ export class Change {
     requireValid(after);
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
-    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions)];
+    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
@@ -229,7 +230,9 @@ export class Change {
 
 /** True if there are any. */
 async function warnOfDangers(draft: Draft, { onDanger }: ApplyOptions): Promise<boolean> {
-  const dangers = onDanger === undefined ? [] : lostFencing(draft, momentNow()).map(({ text }) => text);
-  if (dangers.length > 0) await onDanger?.(dangers);
+  if (onDanger === undefined) return false;
+
+  const dangers = [...lostFencing(draft, momentNow()).map(({ text }) => text), ...(await unreadyTargets(draft))];
+  if (dangers.length > 0) await onDanger(dangers);
   return dangers.length > 0;
 }

@@ -55,7 +55,7 @@ export interface ApplyOptions extends PreviewOptions, WaitOptions {
   readonly reason?: string;
   /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
   readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
-  /** Called before quorum or fencing is ended, with a sentence for each. It cancels by throwing. */
+  /** Called before quorum or fencing is ended, or a service moves to a node that is not ready, with a text for each. It cancels by throwing. */
   readonly onDanger?: (dangers: readonly string[]) => void | Promise<void>;
 }
 

@@ -153,3 +153,8 @@ export function preflightOf(cib: Element, resource: string, node: string, moment
   const fingerprint = primitive && fingerprintOf(definitionOn(cib, primitive, node, moment), results.secretNames);
   return results.byFingerprint.get(fingerprint ?? "") ?? NOT_CHECKED;
 }
+
+/** Whether the node has any such result. It is much cheaper than asking for each resource. */
+export function hasNotReady(cib: Element, node: string): boolean {
+  return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(({ state }) => state === "not-ready");
+}

@@ -2,11 +2,20 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { scheduleNow } from "../../../runtime/client/change/plan.ts";
 import { type Change, type Cluster, connect } from "../../../runtime/client/mod.ts";
 import { planCleanup } from "../../../runtime/client/resources/cleanup-plan.ts";
 import { editNodeState, NODE_DOWN, withTransientAttribute } from "../../../runtime/compat/simulate/status-edit.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { withAttributes } from "../../../runtime/kernel/cib/element.ts";
+import { configurationAt } from "../../../runtime/model/cib/configuration.ts";
+import { momentAt } from "../../../runtime/model/cib/moment.ts";
+import {
+  definitionOn,
+  PREFLIGHT_ATTRIBUTE,
+  preflightText,
+  primitivesById,
+} from "../../../runtime/model/records/preflight.ts";
 import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 
@@ -149,4 +158,53 @@ test("a resource that will not stop is named with its node", async (t) => {
   await nodes.setMaintenance(true, "n1").apply();
   const { risks } = await (await resources.stop("web")).review();
   assert.match(risks[0]?.text ?? "", /^web will not stop on n1,/);
+});
+
+/** Each service may migrate. `operations` are those of db. */
+function migratable(operations = ""): string {
+  const meta = `<meta_attributes id="defaults"><nvpair id="live" name="allow-migrate" value="true"/></meta_attributes>`;
+  return CIB.replace("</configuration>", `<rsc_defaults>${meta}</rsc_defaults></configuration>`).replace(
+    `<primitive id="db" ${DUMMY}/>`,
+    `<primitive id="db" ${DUMMY}><operations>${operations}</operations></primitive>`,
+  );
+}
+
+test("a move to a node that is not ready is announced before anything is changed", async (t) => {
+  const { node, cluster } = await start(t);
+  const moment = momentAt(Date.now());
+
+  for (const [xml, consequence] of [
+    [CIB, /^db .* n2: No disk\. .*stopped first/],
+    [migratable(), /^db .* n2: No disk\. .*failed migration/],
+  ] as const) {
+    const cib = parseXml(xml);
+    const db = primitivesById(configurationAt(cib, moment)).get("db") ?? assert.fail();
+    const result = [definitionOn(cib, db, "n2", moment), { state: "not-ready", reason: "No disk" }] as const;
+    const text = preflightText([result], new Set());
+    node.cib = editNodeState(cib, "n2", (one) => withTransientAttribute(one, PREFLIGHT_ATTRIBUTE, text));
+
+    for (const change of [cluster.resources.move("db", { to: "n2" }), cluster.nodes.standby("n1")]) {
+      const { warnings } = await change.preview();
+      assert.equal(warnings.length, 1);
+      assert.match(warnings.join(), consequence);
+      const onDanger = (dangers: readonly string[]) => Promise.reject(new Error(dangers.join()));
+      await assert.rejects(change.apply({ onDanger }), { message: warnings.join() });
+    }
+    assert.deepEqual((await cluster.nodes.standby("n3").preview()).warnings, []);
+  }
+  assert.equal(node.history.length, 0);
+});
+
+test("a failed migration stops its service, unless on-fail blocks that", () => {
+  const failure = `<lrm_rsc_op id="db_last_failure_0" operation="migrate_to" interval="0" call-id="5" rc-code="1" op-status="0" transition-key="4:2:0:x" migrate_source="n1" migrate_target="n2"/>`;
+  const probed = `<lrm_resource id="db" ${DUMMY}><lrm_rsc_op id="db_last_0" operation="monitor" interval="0" call-id="1" rc-code="7" op-status="0" transition-key="1:1:7:x"/></lrm_resource>`;
+  const verbs = (operations: string) => {
+    const xml = migratable(operations)
+      .replace("</lrm_resource>", `${failure}</lrm_resource>`)
+      .replace('<lrm id="2"><lrm_resources>', `$&${probed}`);
+    return scheduleNow(parseXml(xml)).summary.filter(({ subject, blocked }) => subject === "db" && !blocked);
+  };
+
+  assert.notDeepEqual(verbs(""), []);
+  assert.deepEqual(verbs('<op id="leave" name="migrate_to" interval="0" on-fail="block"/>'), []);
 });

@@ -44,6 +44,23 @@ async function checkPersistentDomain(ctx: Ctx): Promise<PreflightResult> {
   return "ready";
 }
 
+/** libvirt refuses a domain that shares only one of its name and its UUID with another. Without a UUID, it gets a new one. */
+async function checkUuid(ctx: Ctx): Promise<PreflightResult> {
+  const { name, definition } = ctx.params;
+  const uuid = /<uuid>\s*([\da-f-]+)\s*<\/uuid>/i.exec(await readDefinition(ctx))?.[1];
+  const digits = (text = "") => text.replaceAll("-", "").toLowerCase();
+
+  for (const key of uuid === undefined ? [name] : [name, uuid]) {
+    const info = (await query(ctx, ["dominfo", key])) ?? "";
+    const [otherName, otherUuid] = [/^Name:\s*(.*)/m, /^UUID:\s*(.*)/m].map((row) => row.exec(info)?.[1]);
+    if (!/^Persistent:\s*yes/m.test(info) || (otherName === name && digits(otherUuid) === digits(uuid))) continue;
+
+    const problem = `libvirt has a domain ${otherName} with the UUID ${otherUuid}, which conflicts with ${definition}.`;
+    return { notReady: `${problem} Give both the same name and UUID, or undefine that domain.`, cause: "local" };
+  }
+  return "ready";
+}
+
 async function checkNetwork(ctx: Ctx, network: string): Promise<PreflightResult> {
   if (/^Active:\s*yes/m.test((await query(ctx, ["net-info", network])) ?? "")) return "ready";
   return {
@@ -86,6 +103,7 @@ export async function preflight(ctx: Ctx): Promise<PreflightResult> {
   try {
     return await checkAll(
       () => checkStart(ctx),
+      () => checkUuid(ctx),
       () => checkDevices(ctx),
     );
   } catch (error) {

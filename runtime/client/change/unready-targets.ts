@@ -1,0 +1,47 @@
+// Finds the running services that a change sends to a node whose preflight says that they cannot start there.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { Snapshot } from "../wait/snapshot.ts";
+import type { CibPair } from "./types.ts";
+
+/** What follows from the failure, by the operation that brings a service to a node. */
+const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
+  ["start", "It is stopped first, and is down until it has started elsewhere."],
+  ["migrate_from", "After a failed migration it is stopped and started again."],
+]);
+
+function arrivals(snapshot: Snapshot, id: string): { node: string; consequence: string }[] {
+  return snapshot.planned(id).actions.flatMap(({ operation, node }) => {
+    const consequence = CONSEQUENCES.get(operation);
+    return consequence === undefined || node === undefined ? [] : [{ node, consequence }];
+  });
+}
+
+/** One warning for each service and node. */
+export async function unreadyTargets(change: CibPair): Promise<string[]> {
+  const nodes = configuredNodes(change.after).flatMap(({ attributes }) => attributes["uname"] ?? []);
+  if (!nodes.some((node) => hasNotReady(change.after, node))) return [];
+
+  // The scheduler is large.
+  const { Snapshot } = await import("../wait/snapshot.ts");
+  const moment = { epochMs: Date.now(), zoneMinutes: localZone };
+  const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, moment));
+  const [before, after] = [at(change.before), at(change.after)];
+
+  return [...after.primitives.keys()].flatMap((id) => {
+    // What only starts loses nothing.
+    if (!after.planned(id).actions.some(({ operation }) => operation === "stop")) return [];
+
+    const planned = arrivals(before, id).map(({ node }) => node);
+    const added = arrivals(after, id).filter(({ node }) => !planned.includes(node));
+    return added.flatMap(({ node, consequence }) => {
+      const result = preflightOf(change.after, id, node, after.moment);
+      if (result.state !== "not-ready") return [];
+      return `${id} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+    });
+  });
+}
