@@ -125,10 +125,9 @@ export class NodeHost {
     this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#recorder, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
     const powers = createPowerCheck(deps, machine);
-    const readPowers = () => powers.read();
     serveAll(this.rpc, {
       ...deps,
-      readPowers,
+      readPowers: () => powers.read(),
       nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
       recentPlans: () => this.#causes.latest,
@@ -136,7 +135,7 @@ export class NodeHost {
     });
     serveActivity(this.rpc, machine);
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
-    this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
+    this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, () => powers.readPatiently());
     serveObservations(this.rpc, { ...deps, powers, monitor: this.#powerMonitor });
     this.#unfencing = new UnfencingDevices({
       plugins: deps.plugins,

@@ -4,7 +4,9 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
 import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
@@ -13,12 +15,15 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { NO_TIME, POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
-import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
+import { canFence, deviceOn, deviceTimeoutMs, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { levelsFor } from "../../services/fencer/fence.ts";
 import { checkSlot } from "./sbd-disk.ts";
 
-/** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
+/** A quarter of a requested check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
+/** Nobody waits for a periodic check. It still ends before the next is due. */
+const PERIODIC_CHECK_TIMEOUT_MS = 300_000;
+const MAX_READING_TIMEOUT_MS = 60_000;
 const MAX_PROBLEM_CHARACTERS = 1_000;
 
 export interface PowerCheckDeps {
@@ -56,7 +61,7 @@ export class PowerCheck {
   /** Negative, so that the ids cannot collide with the fencer's. */
   #lastCall = 0;
   /** By the key of the target. */
-  #latest = new Map<string, TimedReading>();
+  readonly #latest = new Map<string, TimedReading>();
   /** A read of a disk that hangs keeps a thread of the pool, so there is only one at a time. */
   #isReadingDisk = false;
 
@@ -64,12 +69,23 @@ export class PowerCheck {
     this.#options = options;
   }
 
-  /** Concurrent callers share one check. */
+  /** For a caller who waits. A device gets more time only if it is known to be slow. Concurrent callers share one check. */
   read(): Promise<readonly PowerReading[]> {
-    this.#pending ??= this.#readAll().finally(() => {
+    const allowedMs = ({ key }: Target): number => {
+      const last = this.#latest.get(key)?.reading;
+      return last?.power === undefined ? 0 : 2 * last.tookMs;
+    };
+    this.#pending ??= this.#readAll(POWER_CHECK_TIMEOUT_MS, allowedMs).finally(() => {
       this.#pending = undefined;
     });
     return this.#pending;
+  }
+
+  /** For the periodic check. A reading gets half the time of a fence, which must also switch. */
+  readPatiently(): Promise<readonly PowerReading[]> {
+    const fenceMs = parseIntervalMs(propertiesOf(this.#options.cib(), momentNow()).fencingTimeout);
+    const allowedMs = ({ device }: Target) => Math.ceil(deviceTimeoutMs(device, "reboot", fenceMs) / 2);
+    return this.#readAll(PERIODIC_CHECK_TIMEOUT_MS, allowedMs);
   }
 
   /** The last readings, except those of a device that was changed since, or of a node that has left or restarted. */
@@ -85,17 +101,22 @@ export class PowerCheck {
   }
 
   /** Sequential, because a BMC allows few sessions. */
-  async #readAll(): Promise<PowerReading[]> {
-    const untilMs = runClock.nowMs() + POWER_CHECK_TIMEOUT_MS;
+  async #readAll(timeoutMs: number, allowedMs: (target: Target) => number): Promise<PowerReading[]> {
+    const untilMs = runClock.nowMs() + timeoutMs;
+    const targets = this.#targets();
+    const keys = new Set(targets.map(({ key }) => key));
+    for (const key of this.#latest.keys()) if (!keys.has(key)) this.#latest.delete(key);
+
     const readings: PowerReading[] = [];
-    const latest = new Map<string, TimedReading>();
-    for (const { node, device, key } of this.#targets()) {
-      const reading = await this.#readOne(device, node, untilMs - runClock.nowMs());
-      readings.push(reading);
-      const timed = { reading, readMs: runClock.nowMs() };
-      latest.set(key, reading.problem === NO_TIME ? (this.#latest.get(key) ?? timed) : timed);
+    for (const target of targets) {
+      const limitMs = Math.min(Math.max(allowedMs(target), READING_TIMEOUT_MS), MAX_READING_TIMEOUT_MS);
+      const reading = await this.#readOne(target, limitMs, untilMs - runClock.nowMs());
+      const last = this.#latest.get(target.key)?.reading;
+      const isSkipped = reading.problem === NO_TIME && last !== undefined;
+      if (!isSkipped) this.#latest.set(target.key, { reading, readMs: runClock.nowMs() });
+      // A failure holds until a reading says otherwise.
+      readings.push(isSkipped && last.problem !== undefined ? last : reading);
     }
-    this.#latest = latest;
     return readings;
   }
 
@@ -119,21 +140,22 @@ export class PowerCheck {
     });
   }
 
-  async #readOne(device: FenceDevice, node: string, leftMs: number): Promise<PowerReading> {
+  async #readOne({ device, node }: Target, limitMs: number, leftMs: number): Promise<PowerReading> {
     const { id, type } = device;
     const about = { node, device: id, type };
     if (leftMs <= 0) return { ...about, problem: NO_TIME, tookMs: 0 };
     const startedMs = runClock.nowMs();
-    const timeoutMs = Math.min(leftMs, READING_TIMEOUT_MS);
+    const timeoutMs = Math.min(leftMs, limitMs);
     const outcome = await (type === WATCHDOG
       ? this.#readWatchdog(node, timeoutMs)
       : this.#callDevice(device, node, "power", timeoutMs));
     const tookMs = Math.round(runClock.nowMs() - startedMs);
     if (outcome.outcome === "power") {
-      const machine = await this.#identify(device, node, leftMs - tookMs);
+      const machine = await this.#identify(device, node, Math.min(leftMs - tookMs, limitMs));
       return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
     }
-    if (outcome.outcome === "error" && outcome.isBusy) return { ...about, problem: NO_TIME, tookMs };
+    const isCutShort = outcome.outcome === "timeout" && timeoutMs < limitMs;
+    if (isCutShort || (outcome.outcome === "error" && outcome.isBusy)) return { ...about, problem: NO_TIME, tookMs };
     const problem =
       "reason" in outcome ? oneLine(outcome.reason, MAX_PROBLEM_CHARACTERS) : "It reported no power state.";
     return { ...about, problem, tookMs };
@@ -160,9 +182,9 @@ export class PowerCheck {
   }
 
   /** Undefined if the device cannot identify the machine now. */
-  async #identify(device: FenceDevice, node: string, leftMs: number): Promise<MachineIdentity | undefined> {
-    if (leftMs <= 0 || device.type === WATCHDOG) return undefined;
-    const response = await this.#callDevice(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
+  async #identify(device: FenceDevice, node: string, timeoutMs: number): Promise<MachineIdentity | undefined> {
+    if (timeoutMs <= 0 || device.type === WATCHDOG) return undefined;
+    const response = await this.#callDevice(device, node, "identity", timeoutMs);
     if (response.outcome !== "identity") return undefined;
     const { outcome: _outcome, ...machine } = response;
     return Object.keys(machine).length === 0 ? undefined : machine;

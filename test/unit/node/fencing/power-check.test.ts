@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
 import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
+import { runClock } from "../../../../runtime/os/clock.ts";
 import { NO_TIME, type PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 import { rpcNetwork } from "../rpc/network.ts";
@@ -138,6 +139,31 @@ test("a reading that a busy BMC has skipped is no failure of the device, whateve
     readings.map(({ problem }) => problem),
     [NO_TIME],
   );
+});
+
+test("a slow login is no failure if a fence would have time for it, and a dead device is one", async (t) => {
+  let [nowMs, loginMs] = [0, 25_000];
+  t.mock.method(runClock, "nowMs", () => nowMs);
+  const check = new PowerCheck({
+    self: "n2",
+    nodes: () => ["n1", "n2", "n3"],
+    cib: () => CIB,
+    async call({ verb, timeoutMs }) {
+      if (verb === "identity") return { outcome: "identity" };
+      nowMs += Math.min(loginMs, timeoutMs);
+      return loginMs > timeoutMs ? { outcome: "timeout", reason: "late" } : { outcome: "power", power: "on" };
+    },
+  });
+  const results = (readings: readonly PowerReading[]) => readings.map(({ power, problem }) => power ?? problem);
+
+  assert.deepEqual(results(await check.readPatiently()), ["on", "on"]);
+  assert.deepEqual(results(await check.read()), ["on", NO_TIME]);
+  assert.deepEqual(results(check.latest.readings), ["on", "on"]);
+
+  loginMs = Number.POSITIVE_INFINITY;
+  assert.deepEqual(results(await check.readPatiently()), ["late", "late"]);
+  const beforeMs = nowMs;
+  assert.deepEqual([...results(await check.read()), nowMs - beforeMs], ["late", "late", 20_000]);
 });
 
 test("a watchdog with a shared disk works only while the node's slot can be read", async (t) => {
