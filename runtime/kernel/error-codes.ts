@@ -162,6 +162,7 @@ export const ERROR_CODES = {
   "still-moving": ["unavailable", "Waiting ended while resources were still moving."],
   "nodes-missing": ["unavailable", "Some nodes did not come online in time."],
   // Checks that print their own report
+  unstartable: ["failed", "The service runs, but could not start again, so it was not restarted."],
   "not-ready": ["failed", "Some node cannot be fenced."],
   "not-survived": ["failed", "The cluster would not survive the loss of some node."],
   "not-told": ["failed", "A test alert was not delivered."],
@@ -211,6 +212,7 @@ export const ERROR_CODES = {
   "unknown-parameter": ["data", "The agent has no such parameter."],
   "missing-parameter": ["data", "A required parameter of the agent is missing."],
   "invalid-parameter": ["data", "A parameter has an invalid value."],
+  "embedded-reference": ["data", "A reference to a secret is only a part of a parameter's value."],
   "unknown-secret": ["data", "A parameter refers to a secret that is not set."],
   "unknown-operation": ["data", "The agent has no such operation."],
   "service-name": ["data", "The service name is invalid."],

@@ -15,6 +15,7 @@ import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
 const REFERENCE = /^secret:(?:cluster:|file:|env:|\/)/;
+const EMBEDDED_REFERENCE = /[^\w-]secret:(?:cluster:\w|file:\/|env:\w)/;
 /** The value that Pacemaker's `cibsecret` leaves in the CIB. */
 export const PACEMAKER_SECRET = "lrm://";
 
@@ -35,6 +36,11 @@ export function withoutOutput(text: string): string {
 /** True for a reference to a secret that is stored on each node. */
 export function isSecretReference(value: string): boolean {
   return value === PACEMAKER_SECRET || REFERENCE.test(value);
+}
+
+/** True if a reference is only a part of the value. It is not resolved there. */
+export function embedsSecretReference(value: string): boolean {
+  return EMBEDDED_REFERENCE.test(value);
 }
 
 /** True if a secret is unlike ordinary words, so that it can be redacted wherever it occurs. */

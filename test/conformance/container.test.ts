@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testResourceAgent } from "systole/sdk/testing";
 import container from "../../plugins/agents/container.ts";
+import { UNSTARTABLE } from "../../runtime/model/records/resource-report.ts";
 import { readParameters } from "../../runtime/plugin-host/catalogue/parameters.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { FakePodman } from "./podman-fake.ts";
@@ -85,4 +86,18 @@ test("options that would take the container from the cluster are refused", () =>
     assert.throws(() => read(options), { code: "plugin-parameters" }, options);
 
   read("--memory=1g --read-only --pids-limit=50");
+});
+
+test("a container that could not be created again is degraded, in the words that prevent a restart", async () => {
+  const { podman } = await started();
+  const isUnstartable = async (secretEnvironment: string) => {
+    const ctx = podman.world.context({ image: "localhost/shop:1", ...LISTS, secretEnvironment });
+    const seen = parseMonitorResult(await spec.monitor(ctx));
+    assert.ok(seen?.state === "running");
+    return seen.report?.degraded?.startsWith(UNSTARTABLE) === true;
+  };
+
+  assert.deepEqual([await isUnstartable("A=1"), await isUnstartable("bare")], [false, true]);
+  podman.hasImage = false;
+  assert.equal(await isUnstartable("A=1"), true);
 });

@@ -19,6 +19,7 @@ export class FakePodman implements TruthfulService {
   readonly containers = new Set<FakeContainer>();
   /** Set while every command fails. */
   isBroken = false;
+  hasImage = true;
   #isHung = false;
   #created = 0;
 
@@ -69,7 +70,7 @@ export class FakePodman implements TruthfulService {
   #podman(args: readonly string[]): Reply {
     const [command] = args;
     if (command === "run") return this.#run(args);
-    if (command === "image") return {};
+    if (command === "image") return { code: this.hasImage ? 0 : 1 };
 
     const wanted = command === "exec" ? args[1] : args.at(-1);
     const container = [...this.containers].find(({ id, name }) => id === wanted || name === wanted);

@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
 import { hasFailedReload } from "../../model/failed-reload.ts";
+import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { Related } from "../../services/controller/planning/related.ts";
@@ -19,6 +20,7 @@ export function checkRestart(resources: readonly string[], ignoreFailedReload: b
     const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
     refuseDeferred(now, after, ids, isMeant);
+    for (const id of ids) refuseUnstartable(after, id, isMeant);
     if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id, isMeant);
     return [];
   };
@@ -44,6 +46,14 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], i
       continue;
     const blocker = unmanaged.find(({ resource }) => related.setOf(resource) === related.setOf(id));
     if (blocker !== undefined) throw refusal(blocker, `${id} cannot stop before ${blocker.resource}, and `);
+  }
+}
+
+function refuseUnstartable(after: Snapshot, id: string, isMeant: IsMeant): void {
+  for (const { node, degraded = "" } of after.running(id).filter(isMeant)) {
+    const [, reason] = degraded.split(UNSTARTABLE);
+    if (reason !== undefined)
+      throw refused("unstartable", `Not restarted: ${id} could not start again on ${node}: ${reason.trim()}`);
   }
 }
 

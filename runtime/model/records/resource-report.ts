@@ -17,6 +17,9 @@ export interface Report {
   readonly failover?: FailoverReport;
 }
 
+/** Begins the `degraded` of an instance that runs, but would not survive a restart. Agents use it too. */
+export const UNSTARTABLE = "It cannot be started here again:";
+
 /** The instances of a clone share one name. */
 export function reportAttribute(resource: string): string {
   return `${REPORT_PREFIX}${baseId(resource)}`;

@@ -2,7 +2,7 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { isSecretReference } from "../../model/secrets.ts";
+import { embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
 import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
@@ -57,6 +57,7 @@ export async function checkParameters(
           problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
           continue;
         }
+        if (embedsSecretReference(value)) problems.add("warning", "embedded-reference", where, embeddedText(name));
         // Only each node can resolve a reference to a secret.
         const complaint = isSecretReference(value) ? undefined : complaintAbout(name, value);
         if (complaint !== undefined) problems.add(severity, "invalid-parameter", where, `The ${complaint}.`);
@@ -67,6 +68,10 @@ export async function checkParameters(
   if (missing.length === 0) return;
   const text = `${reference} needs ${missing.join(" and ")}, and nothing gives ${missing.length === 1 ? "it" : "them"}.`;
   problems.add(severity, "missing-parameter", place, text);
+}
+
+function embeddedText(name: string): string {
+  return `The parameter ${name} has a reference to a secret inside a longer value, where it is passed on as plain text. Store the whole value as a secret, or use a secret parameter of the agent.`;
 }
 
 function knownText(names: readonly string[]): string {

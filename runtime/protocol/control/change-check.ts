@@ -10,6 +10,7 @@ const LIKELY_TYPOS: ReadonlySet<string> = new Set([
   "unknown-parameter",
   "missing-parameter",
   "unknown-secret",
+  "embedded-reference",
 ]);
 
 export interface CheckScope {

@@ -94,3 +94,17 @@ test("leaves a repeated or stale request to the coordinator", async () => {
   assert.equal(await codeOf(edits, "committed"), "admitted");
   assert.equal(await codeOf(edits, "stale", 4), "admitted");
 });
+
+test("refuses a reference to a secret inside a longer value, which nothing would resolve", async () => {
+  const { codeOf } = harness();
+  const withArguments = (value: string) =>
+    codeOf([
+      put(`<primitive id="new" class="ocf" provider="systole" type="container"><instance_attributes id="i">
+<nvpair id="image" name="image" value="shop"/><nvpair id="command" name="command" value="${value}"/></instance_attributes></primitive>`),
+    ]);
+
+  for (const value of ["PW=secret:cluster:db", "-p secret:file:/etc/db", "db://ann:secret:env:PW@host"])
+    assert.equal(await withArguments(value), "embedded-reference", value);
+  for (const value of ["secret:file:/etc/db", "--top-secret:file:/etc/db", "show secret:all"])
+    assert.equal(await withArguments(value), "admitted", value);
+});

@@ -5,7 +5,16 @@ import { type Health, urlHealth } from "../http.ts";
 import { frozenHealth, liveProcess } from "../pids.ts";
 import type { Observation } from "../startup.ts";
 import type { Ctx } from "./manifest.ts";
-import { type Container, inspect, isContainerProcess, lastOutput, podmanError, readPidFile } from "./podman.ts";
+import {
+  type Container,
+  environmentProblem,
+  inspect,
+  isContainerProcess,
+  lacksImage,
+  lastOutput,
+  podmanError,
+  readPidFile,
+} from "./podman.ts";
 
 /** Shares of a monitor's time. */
 const PODMAN_SHARE = 0.25;
@@ -32,12 +41,24 @@ async function commandHealth({ params, run }: Ctx, { id }: Container, timeoutMs:
   }
 }
 
-/** Both checks run at once, so that each can take all the time. A failure outweighs a warning. */
-async function worstHealth(ctx: Ctx, other: Health | Promise<Health>, timeoutMs: number): Promise<Health> {
+/** No preflight runs where the container does. The node refuses a restart after these first words. */
+async function restartHealth(ctx: Ctx, timeoutMs: number): Promise<Health> {
+  const ofImage = (await lacksImage(ctx, timeoutMs)) ? `This node lacks the image ${ctx.params.image}.` : undefined;
+  const problem = environmentProblem(ctx) ?? ofImage;
+  if (problem === undefined) return "running";
+  return { state: "running", degraded: `It cannot be started here again: ${problem}` };
+}
+
+/** All checks run at once, so that each can take all the time. A failure outweighs a warning. */
+async function worstHealth(
+  ctx: Ctx,
+  others: readonly (Health | Promise<Health>)[],
+  timeoutMs: number,
+): Promise<Health> {
   const { readyUrl } = ctx.params;
   const ofUrl: Health | Promise<Health> =
     readyUrl === undefined ? "running" : urlHealth(ctx.fetch, readyUrl, { timeoutMs });
-  const problems = (await Promise.all([ofUrl, other])).filter((health) => health !== "running");
+  const problems = (await Promise.all([...others, ofUrl])).filter((health) => health !== "running");
   return problems.find((health) => "failed" in health) ?? problems[0] ?? "running";
 }
 
@@ -52,7 +73,7 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   const { wasStarted, main } = await readPidFile(ctx);
 
   if (container instanceof Error) {
-    if (main !== undefined) return await worstHealth(ctx, unseen(container), healthMs);
+    if (main !== undefined) return await worstHealth(ctx, [unseen(container)], healthMs);
     return wasStarted ? { failed: "The container has ended.", final: true } : "stopped";
   }
   if (!container?.isOwn) {
@@ -68,5 +89,5 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
     return { state: "running", detail: "paused", unavailable: "The container is paused. Run: podman unpause" };
   if (container.status !== "running") return { failed: `The container is in the state ${container.status}.` };
 
-  return await worstHealth(ctx, commandHealth(ctx, container, healthMs), healthMs);
+  return await worstHealth(ctx, [restartHealth(ctx, podmanMs), commandHealth(ctx, container, healthMs)], healthMs);
 }

@@ -63,6 +63,12 @@ export async function isContainerProcess(ctx: Ctx, { parent }: LiveProcess): Pro
   return (await commandLine(ctx, parent)).includes(runtimeFile(ctx, "pid"));
 }
 
+/** False if Podman cannot tell. */
+export async function lacksImage({ params, run }: Ctx, timeoutMs: number): Promise<boolean> {
+  const options = { allowFailure: true, timeoutMs };
+  return (await run("podman", ["image", "exists", params.image], options).catch(() => undefined))?.code === 1;
+}
+
 /** Empty if Podman cannot tell. */
 export async function lastOutput({ run }: Ctx, { id }: Container, timeoutMs: number): Promise<string> {
   const logs = await run("podman", ["logs", "--tail=5", id], { timeoutMs }).catch(() => undefined);
@@ -70,9 +76,16 @@ export async function lastOutput({ run }: Ctx, { id }: Container, timeoutMs: num
 }
 
 /** For a line without a value, Podman would pass on a variable of the node. */
-export function environmentFile({ params: { environment, secretEnvironment = "" } }: Ctx): string {
+export function environmentProblem({ params: { secretEnvironment = "" } }: Ctx): string | undefined {
   const invalid = secretEnvironment.split("\n").findIndex((line) => !VARIABLE.test(line));
-  if (invalid >= 0) throw new AgentError("arguments", `Line ${invalid + 1} of secretEnvironment is not NAME=value.`);
+  return invalid < 0 ? undefined : `Line ${invalid + 1} of secretEnvironment is not NAME=value.`;
+}
+
+export function environmentFile(ctx: Ctx): string {
+  const problem = environmentProblem(ctx);
+  if (problem !== undefined) throw new AgentError("arguments", problem);
+
+  const { environment, secretEnvironment = "" } = ctx.params;
   return `${[...environment, secretEnvironment].join("\n")}\n`;
 }
 
