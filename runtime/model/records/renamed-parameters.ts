@@ -94,14 +94,30 @@ export interface AgentVersion {
   readonly reloadable?: readonly string[] | undefined;
 }
 
+/**
+ * A history outlives the versions that knew its names. So recorded names stay with their parameter, until a version drops it or gives them to different
+ * parameters.
+ */
+function withRecordedNames(parameters: readonly Described[], recorded: Renames): Renames {
+  const currentNames = new Map(parameters.map(({ name, renamedTo }) => [name, renamedTo ?? name]));
+  const inherited = [...new Set(recorded.values())].flatMap((one) => {
+    const synonyms = synonymsOf(one, recorded);
+    const [heir, ...rivals] = new Set(synonyms.flatMap((name) => currentNames.get(name) ?? []));
+    if (heir === undefined || rivals.length > 0) return [];
+    return synonyms.filter((name) => !currentNames.has(name)).map((name) => [name, heir] as const);
+  });
+  return new Map([...renamesIn(parameters), ...inherited]);
+}
+
 /** The record for a new version, which adds the parameters `added`. Undefined if there is nothing to record. */
 export function nextRecordValue(
   cib: Element,
   { name, parameters, reloadable = [] }: AgentVersion,
   added: readonly string[],
 ): string | undefined {
-  const renames = renamesIn(parameters);
-  const names = [...parameterRecord(cib, name).added, ...added].map((one) => renames.get(one) ?? one);
+  const record = parameterRecord(cib, name);
+  const renames = withRecordedNames(parameters, record.renames);
+  const names = [...record.added, ...added].map((one) => renames.get(one) ?? one);
   const restarting = parameters
     .map((one) => one.name)
     .filter((one) => names.includes(one) && !reloadable.includes(one));

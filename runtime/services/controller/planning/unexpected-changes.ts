@@ -2,6 +2,7 @@
 
 import { type Element, sameKey } from "../../../kernel/cib/element.ts";
 import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
+import { PARAMETERS_PREFIX } from "../../../model/records/renamed-parameters.ts";
 
 const BOOKKEEPING = new Set([
   "epoch",
@@ -14,7 +15,7 @@ const BOOKKEEPING = new Set([
   "dc-uuid",
 ]);
 
-/** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
+/** Prefix of Systole's own properties and of operators' notes, on which no plan depends. The records of agents' parameters are the exception. */
 const OWN_PROPERTY = "systole-";
 const PROPERTIES = "cluster_property_set";
 
@@ -109,7 +110,8 @@ function differenceFrom(
 }
 
 function isOwnProperty(pair: Element): boolean {
-  return pair.name === "nvpair" && pair.attributes["name"]?.startsWith(OWN_PROPERTY) === true;
+  const { name = "" } = pair.attributes;
+  return pair.name === "nvpair" && name.startsWith(OWN_PROPERTY) && !name.startsWith(PARAMETERS_PREFIX);
 }
 
 function sameTree(one: Element, other: Element): boolean {

@@ -10,6 +10,7 @@ import { renameEdits } from "../../../../runtime/client/plugins/rename.ts";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { PLUGIN_KINDS } from "../../../../runtime/model/plugin-kinds.ts";
+import { nextRecordValue } from "../../../../runtime/model/records/renamed-parameters.ts";
 import { API_VERSIONS } from "../../../../runtime/plugin-host/catalogue/api-version.ts";
 import { checkManifest } from "../../../../runtime/plugin-host/catalogue/manifest.ts";
 import {
@@ -168,6 +169,22 @@ test("two versions differ in each aspect of a parameter, for those that it affec
     compare(after, before, [{ id: "c", parameters: { directory: "/c" } }])[0],
     "dir renamed directory dir c",
   );
+});
+
+test("the record keeps the names of earlier versions, until they mean different parameters", () => {
+  const value = JSON.stringify({ renames: { dir: "directory" }, added: [] });
+  const pair = element("nvpair", { id: "record", name: "systole-parameters-lamp", value });
+  const properties = element("crm_config", {}, [element("cluster_property_set", { id: "set" }, [pair])]);
+  const cib = element("cib", {}, [element("configuration", {}, [properties])]);
+  const renamesAfter = (schema: TObject): unknown =>
+    JSON.parse(nextRecordValue(cib, { name: "lamp", parameters: describeParameters(schema) }, []) ?? "{}").renames;
+
+  const text = Type.String();
+  assert.deepEqual(renamesAfter(Type.Object({ dir: text })), { directory: "dir" });
+  assert.deepEqual(renamesAfter(Type.Object({ directory: text })), { dir: "directory" });
+  assert.deepEqual(renamesAfter(Type.Object({ path: Renamed("directory", text) })), { dir: "path", directory: "path" });
+  assert.equal(renamesAfter(Type.Object({ dir: text, directory: text })), undefined);
+  assert.equal(renamesAfter(Type.Object({ other: text })), undefined);
 });
 
 test("a withheld permission stays withheld when its placeholder is renamed", () => {

@@ -48,6 +48,12 @@ test("a difference is reported with its location", () => {
   assert.equal(unexpectedChange(before, third, third), undefined);
 });
 
+test("the record of an agent's parameters is a reason for a plan", () => {
+  const recorded = cib([...standard, pair("o-2", "systole-parameters-lamp", "{}")], []);
+  const where = "/cib/configuration/crm_config/cluster_property_set[options]/nvpair[o-2]";
+  assert.equal(unexpectedChange(recorded, cib(standard, []), recorded), where);
+});
+
 test("Systole's own cluster properties are no reason for a plan, others are", () => {
   const note = (value: string) => [...standard, pair("o-2", "systole-note", value)];
   const before = cib(note("a"), []);
