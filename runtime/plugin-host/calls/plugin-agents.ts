@@ -19,6 +19,7 @@ import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb } from "./agent-verbs.ts";
 import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
+import { defaultsAmong, withRecordedDefaults } from "./recorded-defaults.ts";
 
 /** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
@@ -69,6 +70,7 @@ interface BoundInstance {
 interface CachedInstance extends BoundInstance {
   readonly manifest: Manifest;
   readonly permissions: Invocation["permissions"];
+  readonly defaults: Invocation["defaults"];
   readonly resolved: ResolvedParameters<string>;
 }
 
@@ -121,7 +123,10 @@ export class PluginAgents {
 
       bound = this.#instance(invocation, resolved, manifest);
       const { instance } = bound;
-      invocation.begin({ ...manifest.permissions });
+      invocation.begin(
+        { ...manifest.permissions },
+        defaultsAmong(manifest.parameters, instance.params, resolved.given),
+      );
 
       const caller = instance.caller(lifetime, endsMs, call.intervalMs);
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
@@ -136,7 +141,9 @@ export class PluginAgents {
         ...result,
         ...(call.verb === "reload" && { renames: renamesOf(manifest.parameters) }),
         ...(manifest.functions.includes("watch") && { listWatches }),
-        ...given({ changed: configured && (await changedNames(id, instance, manifest, configured, this.#deps)) }),
+        ...given({
+          changed: configured && (await changedNames(invocation, instance, manifest, configured, this.#deps)),
+        }),
       };
     } catch (error) {
       attempt = { outcome: failureOutcome(error) };
@@ -162,19 +169,20 @@ export class PluginAgents {
   }
 
   #instance(invocation: Invocation, resolved: ResolvedParameters<string>, manifest: Manifest): BoundInstance {
-    const { call, permissions, isLenient } = invocation;
+    const { call, permissions, defaults, isLenient } = invocation;
     const { id } = call.resource;
 
     // A start needs a new instance, to count its side effects from zero.
     const last = isStarting(call.verb) ? undefined : this.#instances.get(id);
     const fits = last?.manifest === manifest && (isLenient || last.problem === undefined);
-    if (fits && isDeepStrictEqual(last.resolved, resolved) && isDeepStrictEqual(last.permissions, permissions))
+    if (fits && isDeepStrictEqual([last.resolved, last.permissions, last.defaults], [resolved, permissions, defaults]))
       return last;
 
+    const complete = { ...resolved, given: withRecordedDefaults(manifest.parameters, resolved.given, defaults) };
     const make = (read: typeof readParameters): Instance =>
-      bindInstance(withPermissions(manifest, permissions), id, resolved, this.#deps, {}, read);
+      bindInstance(withPermissions(manifest, permissions), id, complete, this.#deps, {}, read);
     const bound = isLenient ? bindLeniently(make) : { instance: make(readParameters) };
-    this.#instances.set(id, { ...bound, manifest, permissions, resolved });
+    this.#instances.set(id, { ...bound, manifest, permissions, defaults, resolved });
     return bound;
   }
 }
@@ -191,16 +199,18 @@ function bindLeniently(make: (read: typeof readParameters) => Instance): BoundIn
 
 /** The parameters of the instance that differ in the configuration. None if that is invalid. */
 async function changedNames(
-  id: string,
+  { call, defaults }: Invocation,
   { params }: Instance,
   manifest: Manifest,
   configured: AgentCall["parameters"],
   { readSecret }: InstanceDeps,
 ): Promise<string[]> {
+  const { id } = call.resource;
+  const { parameters: schema } = manifest;
   try {
     const resolved = await resolveSecrets(configured, id, id, readSecret);
-    const { values } = readParameters(manifest.parameters, resolved.given, "");
-    const names = Object.keys(manifest.parameters.properties);
+    const { values } = readParameters(schema, withRecordedDefaults(schema, resolved.given, defaults), "");
+    const names = Object.keys(schema.properties);
     return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
   } catch {
     return [];

@@ -193,12 +193,17 @@ export function doubledText(names: readonly string[]): string {
 
 /** Lenient variant for stopping a resource: invalid parameters are replaced by their defaults. Never throws. */
 export function readUsableParameters(schema: TObject, given: Readonly<Record<string, unknown>>): ReadParameters {
+  return readParameters(PartialType(schema), usableParameters(schema, given), "");
+}
+
+/** The known and valid ones, under their current names. */
+export function usableParameters(schema: TObject, given: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const usable = Object.entries(withCurrentNames(given, renamesOf(schema))).filter(([name, value]) => {
     const property = Object.hasOwn(schema.properties, name) ? schema.properties[name] : undefined;
     if (property === undefined) return false;
     return Value.Check(withBoundedPatterns(property), typeof value === "string" ? readValue(property, value) : value);
   });
-  return readParameters(PartialType(schema), Object.fromEntries(usable), "");
+  return Object.fromEntries(usable);
 }
 
 /** A clause about one invalid value, if it is invalid. */

@@ -175,7 +175,7 @@ export class Probes {
       const first = this.#observe(probe, present);
       // Not every driver says which BMC it talks to, so the queue alone does not keep the two apart.
       if (probe.kind === "fence-device") await first;
-      const [before, after] = await Promise.all([first, this.#observe(probe, candidate)]);
+      const [before, after] = await Promise.all([first, this.#observe(probe, candidate, true)]);
       const agree = agrees(before, after);
       if (agree || probes >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
         const reason = agree ? undefined : (after.reason ?? before.reason);
@@ -186,15 +186,18 @@ export class Probes {
     }
   }
 
-  #plan(probe: Probe, running: RunningPlugin): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
+  #plan(probe: Probe, running: RunningPlugin, isCandidate: boolean): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
     const deps = discardingDeps(this.#options.deps);
     const plugins = { load: async () => running };
-    if (probe.kind === "resource-agent") return new AgentCalls(plugins, deps).plan(probe.call);
+    if (probe.kind === "resource-agent") {
+      if (isCandidate) dropRecordedDefaults(deps.states, probe.call.resource.id);
+      return new AgentCalls(plugins, deps).plan(probe.call);
+    }
     // Queued as a reading, because a `check` that has to be skipped would count as passed.
     return this.#options.enqueue({ ...probe.call, verb: "power" }, planDeviceCall(probe.call, plugins, deps));
   }
 
-  #observe(probe: Probe, running: RunningPlugin): Promise<Observation> {
+  #observe(probe: Probe, running: RunningPlugin, isCandidate = false): Promise<Observation> {
     const timeoutMs = Math.min(Math.max(probe.call.timeoutMs, 1), MAX_OBSERVATION_MS);
     const late: Observation = { result: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
     const perform = (signal: AbortSignal): Promise<Observation> => {
@@ -202,7 +205,7 @@ export class Probes {
         if (signal.aborted) resolve(late);
         signal.addEventListener("abort", () => resolve(late), { once: true });
       });
-      const response = this.#plan(probe, running).perform(Lifetime.until(signal));
+      const response = this.#plan(probe, running, isCandidate).perform(Lifetime.until(signal));
       return Promise.race([
         aborted,
         response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) })),
@@ -210,6 +213,13 @@ export class Probes {
     };
     return withDeadline(timeoutMs, perform, this.#options.signal);
   }
+}
+
+/** A new version is tested with its own defaults. If it does not find the service with those, the next start would be that of another service. */
+function dropRecordedDefaults(states: StateStore, resource: string): void {
+  const records = openStartRecords(states);
+  const record = records.of(resource);
+  if (record !== undefined) records.update(resource, { ...record, defaults: {} });
 }
 
 const idOf = ({ id }: { readonly id: string }): string => baseId(id);

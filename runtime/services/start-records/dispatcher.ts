@@ -27,15 +27,18 @@ interface Job {
   isInvoked: boolean;
 }
 
+/** The part of a record that comes from the agent. */
+type Terms = Pick<StartRecord, "permissions" | "defaults">;
+
 interface Invoked extends Attempt {
-  /** The agent's current permissions. Undefined if it did not run. */
-  readonly permissions?: StartRecord["permissions"];
+  /** Undefined if the agent did not run. */
+  readonly terms?: Terms;
 }
 
 interface InvokeOptions extends Pick<Invocation, "configured"> {
   readonly isLenient?: boolean;
   readonly verb?: "monitor";
-  readonly onBegin?: Invocation["begin"];
+  readonly onBegin?: (terms: Terms) => void;
 }
 
 /** A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with the configuration. */
@@ -111,15 +114,16 @@ export class Dispatcher {
     const { verb = call.verb, isLenient = false, configured, onBegin } = options;
     const servedBy = as.type === recordedType(call.resource) ? undefined : identityOf(call.resource.id, as.type);
 
-    let permissions: StartRecord["permissions"] | undefined;
+    let terms: Terms | undefined;
     const attempt = yield {
       call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters },
       permissions: as.permissions,
       isLenient,
-      ...given({ configured }),
-      begin(current) {
+      ...given({ configured, defaults: as.defaults }),
+      begin(permissions, defaults) {
+        const current = { permissions, ...given({ defaults }) };
         onBegin?.(current);
-        permissions = current;
+        terms = current;
         job.isInvoked = true;
       },
     };
@@ -128,7 +132,7 @@ export class Dispatcher {
       this.#visibleWithoutSecret.add(call.resource.id);
 
     const outcome = servedBy === undefined ? attempt.outcome : { ...attempt.outcome, servedBy };
-    return { ...attempt, outcome, ...given({ permissions }) };
+    return { ...attempt, outcome, ...given({ terms }) };
   }
 
   /** The record, with the parameters that belong to this operation alone. */
@@ -136,6 +140,20 @@ export class Dispatcher {
     const record = this.#records.of(id);
     if (record === undefined || sameParameters(record.parameters, parameters)) return record;
     return { ...record, parameters: parametersAsStarted(parameters, record.parameters, this.#operationParameters(id)) };
+  }
+
+  /** A service that may run keeps its defaults, whatever a later version of its agent has. */
+  #withRecordedDefaults({ resource: { id } }: AgentCall, configured: StartRecord): StartRecord {
+    const record = this.#records.of(id);
+    return record?.type === configured.type ? { ...configured, ...given({ defaults: record.defaults }) } : configured;
+  }
+
+  /** The record of an earlier release lacks the defaults, and any record lacks those of parameters that an update has added. */
+  #completeDefaults({ resource: { id } }: AgentCall, { terms }: Invoked): void {
+    const record = this.#records.of(id);
+    const isNew = (name: string): boolean => !Object.hasOwn(record?.defaults ?? {}, name);
+    if (record !== undefined && Object.keys(terms?.defaults ?? {}).some(isNew))
+      this.#records.update(id, { ...record, defaults: { ...terms?.defaults, ...record.defaults } });
   }
 
   #forget({ resource: { id } }: AgentCall): void {
@@ -169,10 +187,10 @@ export class Dispatcher {
     }
 
     const mayHaveRun = this.#records.mayRun(id);
-    const attempt = yield* this.#invoke(job, configured, {
-      onBegin: (permissions) => {
+    const attempt = yield* this.#invoke(job, this.#withRecordedDefaults(call, configured), {
+      onBegin: (terms) => {
         this.#endings.delete(id);
-        this.#records.begin(id, { ...configured, permissions });
+        this.#records.begin(id, { ...configured, ...terms });
       },
     });
 
@@ -184,11 +202,11 @@ export class Dispatcher {
   *#reload(job: Job): Steps {
     const { call } = job;
     const configured = configuredAs(call);
-    const { permissions = {}, ...invoked } = yield* this.#invoke(job, configured);
+    const { terms, ...invoked } = yield* this.#invoke(job, this.#withRecordedDefaults(call, configured));
     const attempt = withoutUnappliedChange(invoked, call, this.#asStarted(call));
 
     const { outcome } = attempt;
-    if (hasSucceeded(attempt)) this.#records.update(call.resource.id, { ...configured, permissions });
+    if (hasSucceeded(attempt)) this.#records.update(call.resource.id, { ...configured, ...terms });
     else if (isNative(call.resource)) this.#recordFailedReload(call, outcome.reason ?? "");
     return attempt;
   }
@@ -214,7 +232,7 @@ export class Dispatcher {
     const attempt = yield* this.#invoke(job, as, { isLenient, onBegin: () => note(false) });
     if (hasSucceeded(attempt)) note(true);
 
-    const isRefused = attempt.permissions === undefined && this.#records.mayRun(resource.id);
+    const isRefused = attempt.terms === undefined && this.#records.mayRun(resource.id);
     return isRefused ? withoutRefusal(attempt) : attempt;
   }
 
@@ -307,12 +325,12 @@ export class Dispatcher {
     const attempt = yield* this.#invoke(job, configured);
     if (call.intervalMs > 0) return attempt;
 
-    const { outcome, permissions = {} } = attempt;
+    const { outcome, terms } = attempt;
     const reading = readingOf(outcome);
     if (reading === "stopped" && !call.isPartOfStart) this.#forget(call);
     // A script's failure may be that of the script, but a plugin's is that of a service.
     else if (reading === "active" || (reading === "failed" && outcome.outcome === "state"))
-      this.#records.update(call.resource.id, { ...configured, permissions, by: "found" });
+      this.#records.update(call.resource.id, { ...configured, ...terms, by: "found" });
     return attempt;
   }
 
@@ -328,6 +346,7 @@ export class Dispatcher {
     const attempt = withoutBlindStop(answer);
     const reading = readingOf(attempt.outcome);
     const differs = mayDiffer && attempt.changed?.length !== 0;
+    if (reading === "active") this.#completeDefaults(call, answer);
 
     // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers it.
     if (reading === "stopped" && isProbe && (differs || !call.isPartOfStart)) this.#forget(call);
@@ -342,7 +361,7 @@ export class Dispatcher {
     const second = yield* this.#invoke(job, configured);
     if (readingOf(second.outcome) !== "active") return attempt;
 
-    this.#records.update(call.resource.id, { ...configured, permissions: second.permissions ?? {}, by: "found" });
+    this.#records.update(call.resource.id, { ...configured, ...second.terms, by: "found" });
     return isProbe ? { ...second, outcome: { ...second.outcome, outdated: { parameters: as.parameters } } } : second;
   }
 

@@ -11,12 +11,14 @@ export interface Invocation {
   readonly call: AgentCall;
   /** Those of the start, which a plugin keeps beside its current ones. */
   readonly permissions: StartRecord["permissions"];
+  /** Those of the start, which replace a plugin's current ones. */
+  readonly defaults?: StartRecord["defaults"];
   /** The resource may be running, so neither a missing secret nor an invalid parameter may prevent the call. */
   readonly isLenient: boolean;
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
-  /** Must be called just before the agent runs, with its current permissions. If it throws, the agent must not run. */
-  begin(permissions: StartRecord["permissions"]): void;
+  /** Must be called just before the agent runs, with its current permissions and the defaults that it gets. If it throws, the agent must not run. */
+  begin(permissions: StartRecord["permissions"], defaults?: StartRecord["defaults"]): void;
 }
 
 /** The result of an invocation. */

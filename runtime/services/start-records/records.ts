@@ -23,6 +23,8 @@ const recordSchema = Type.Object({
   /** As in the CIB, with secret references unresolved. */
   parameters: parametersSchema,
   permissions: Type.Record(Type.String(), Type.Union([Type.Immutable(Type.Array(Type.String())), Type.Literal(true)])),
+  /** The values that a plugin's schema gave to the other parameters, under each of their names. Earlier releases do not write it. */
+  defaults: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
   /** `found`: it was already running at the first probe. */
   by: Type.Enum(["start", "found"]),
   /** The last reload, if it failed: its parameters and error. */

@@ -277,3 +277,41 @@ test("a running resource whose plugin is gone does not count as stopped until th
   setBoot("an earlier boot");
   assert.equal(await codeAfterRestart("left"), "not-installed");
 });
+
+test("a service keeps the defaults of its start until it has stopped, under any version of its agent", async () => {
+  const stateDirectory = join(folder, "versions");
+  const switchTo = (version: string): string => {
+    const file = join(folder, `default-${version}`);
+    const source = marker("fluid")
+      .replace('pattern: "^/"', `default: ${JSON.stringify(file)}`)
+      .replace("promotion: {", `reloadable: ["text"],\n  ${reload}\n  promotion: {`);
+    writeFileSync(join(folder, `fluid-${version}.ts`), source);
+    host = newIncarnation(stateDirectory, [`./fluid-${version}.ts`]);
+    return file;
+  };
+  const perform = async (verb: AgentVerb, id: string, text: string) =>
+    assert.equal((await call(verb, id, { text }, "fluid")).outcome, "done");
+
+  const first = switchTo("1");
+  await perform("start", "kept", "a");
+
+  const second = switchTo("2");
+  assert.equal(await stateOf("kept", { text: "a" }, "fluid"), "running");
+  await perform("reload", "kept", "b");
+  assert.equal(readFileSync(first, "utf8"), "b");
+  await perform("stop", "kept", "b");
+  assert.equal(await stateOf("kept", { text: "b" }, "fluid"), "stopped");
+  assert.deepEqual([first, second].map(existsSync), [false, false]);
+
+  await perform("start", "kept", "b");
+  assert.deepEqual([first, second].map(existsSync), [false, true]);
+
+  // The record of an earlier release has no defaults, and gets them from a monitor.
+  const stateFile = join(stateDirectory, "plugins/state/kept.json");
+  writeFileSync(stateFile, readFileSync(stateFile, "utf8").replace('\\"defaults\\"', '\\"other\\"'));
+  switchTo("2");
+  assert.equal(await stateOf("kept", { text: "b" }, "fluid"), "running");
+  switchTo("1");
+  await perform("stop", "kept", "b");
+  assert.equal(existsSync(second), false);
+});
