@@ -22,6 +22,7 @@ import { FAILURES_ONLY } from "../edits/alert.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
 import { findNode, resourcePlaces } from "../edits/plan.ts";
+import { parameterRecord, renamesIn } from "../records/renamed-parameters.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import {
   type Alert,
@@ -43,7 +44,7 @@ const MONITOR = { resource: "10s", "fence-device": "5min" } as const;
 export interface KnownAgent {
   /** Advised timeouts, by operation. */
   readonly timeouts: Readonly<Record<string, string>>;
-  readonly parameters?: readonly { readonly name: string; readonly type: string }[];
+  readonly parameters?: readonly { readonly name: string; readonly type: string; readonly renamedTo?: string }[];
   readonly cloneMeta?: CloneMeta;
   /** Timeouts from op_defaults, which override the advised ones. */
   readonly defaultTimeout?: DefaultTimeout;
@@ -227,8 +228,19 @@ export function configurationOf(
   const isThere = ([name, children]: readonly [string, readonly Element[]]): boolean =>
     children.length > 0 || childNamed(running, name) !== undefined;
   const wanted = [...sections].filter(isThere).map(([name, children]) => element(name, {}, children));
-  const { element: complete, lost } = withKeptSecrets(element("configuration", {}, wanted), running);
+  const { element: complete, lost } = withKeptSecrets(element("configuration", {}, wanted), running, (owner) =>
+    renamesOf(owner, cib, agents),
+  );
   return { ...reconcile(complete, running), lost };
+}
+
+/** A version from before a rename does not know the later names, but the cluster's record does. */
+function renamesOf({ attributes }: Element, cib: Element, agents: Agents): ReadonlyMap<string, string> {
+  const { provider, type } = attributes;
+  if (type === undefined) return new Map();
+
+  const declared = renamesIn(agents(attributes).parameters ?? []);
+  return declared.size > 0 || provider !== "systole" ? declared : parameterRecord(cib, type).renames;
 }
 
 /** Warns if the default timeout is shorter than an agent advises. */

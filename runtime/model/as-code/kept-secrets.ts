@@ -1,8 +1,10 @@
 // Replaces secrets with `secret:kept` on export, and restores them from the running configuration on apply.
 // The original element is never matched by position, because sets and recipients can be deleted and reordered.
 
+import type { Renames } from "../../../sdk/parameters.ts";
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { embeddedPasswords } from "../embedded-passwords.ts";
 import { isDistinctive, secretsInRecipient } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
@@ -14,13 +16,14 @@ import { isPlain, OPTION_SETS } from "./state.ts";
 /** Placeholder for a value that stays in the cluster. */
 export const KEPT_SECRET = "secret:kept";
 
-type Parameters = readonly { readonly name: string; readonly type: string }[] | undefined;
+type Parameters = readonly { readonly name: string; readonly type: string; readonly renamedTo?: string }[] | undefined;
 type ParametersOf = (agent: Element["attributes"]) => { readonly parameters?: Parameters };
 
 /** Many OCF agents declare a password as an ordinary string. */
 export function withPasswordTypes(parameters: NonNullable<Parameters>): NonNullable<Parameters> {
-  return parameters.map(({ name, type }) => ({
+  return parameters.map(({ name, type, renamedTo }) => ({
     name,
+    ...given({ renamedTo }),
     type: type === "string" && /pass(?:w(?:or)?d|phrase)$/i.test(name) ? "secret" : type,
   }));
 }
@@ -83,16 +86,26 @@ function scopeOf(element: Element): unknown {
   return [element.name, isSecretRecipient(element) ? undefined : value];
 }
 
-function secretSitesIn(parent: Element, outer: Element = parent, path: readonly Element[] = []): SecretSite[] {
+/** The former names of the parameters of a resource or device. */
+type RenamesOf = (owner: Element) => Renames;
+
+function secretSitesIn(
+  parent: Element,
+  renamesOf: RenamesOf,
+  outer: Element = parent,
+  path: readonly Element[] = [],
+): SecretSite[] {
   const [owner, above] = OWNERS.has(parent.name) ? [parent, []] : [outer, [...path, parent]];
   return parent.children.flatMap((element) => {
     // A file describes only the plain sets of a node.
     if (parent.name === "node" && !isPlain(element)) return [];
-    const below = secretSitesIn(element, owner, above);
+    const below = secretSitesIn(element, renamesOf, owner, above);
     if (element.name !== "nvpair" && !isSecretRecipient(element)) return below;
     const ids = [element, parent].map((one) => one.attributes["id"]).filter((id) => !isGeneratedId(id));
+    const { name = "" } = element.attributes;
+    const currentName = renamesOf(owner).get(name) ?? name;
     const keys = [...ids, above.map(scopeOf)].map((place) =>
-      JSON.stringify([owner.name === "node", owner.attributes["id"], element.name, element.attributes["name"], place]),
+      JSON.stringify([owner.name === "node", owner.attributes["id"], element.name, currentName, place]),
     );
     return [{ element, owner, keys }, ...below];
   });
@@ -113,13 +126,14 @@ export interface LostSecret {
   readonly isAmbiguous: boolean;
 }
 
-/** Restores the running value for each unambiguous `secret:kept`. */
+/** Restores the running value for each unambiguous `secret:kept`, under whichever of its names the parameter runs. */
 export function withKeptSecrets(
   wanted: Element,
   running: Element,
+  renamesOf: RenamesOf = () => new Map(),
 ): { readonly element: Element; readonly lost: readonly LostSecret[] } {
   if (!hasKeptSecret(wanted)) return { element: wanted, lost: [] };
-  const sites = secretSitesIn(wanted);
+  const sites = secretSitesIn(wanted, renamesOf);
   const kept = sites.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
   // A recipient that the file lists in plain text cannot be the hidden one.
   const isSpelledOut = ({ element: { name, attributes }, owner }: SecretSite): boolean =>
@@ -131,7 +145,10 @@ export function withKeptSecrets(
         one.element.name === name &&
         one.element.attributes["value"] === attributes["value"],
     );
-  const [claims, origins] = [byKey(kept), byKey(secretSitesIn(running).filter((site) => !isSpelledOut(site)))];
+  const [claims, origins] = [
+    byKey(kept),
+    byKey(secretSitesIn(running, renamesOf).filter((site) => !isSpelledOut(site))),
+  ];
   const values = new Map<Element, string>();
   const lost: LostSecret[] = [];
   for (const { element, owner, keys } of kept) {

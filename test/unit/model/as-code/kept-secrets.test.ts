@@ -104,3 +104,30 @@ test("no value with a password is exported, and the file changes nothing", () =>
     assert.deepEqual([lost, changesOf(configuration, cib)], [[], []], sections);
   }
 });
+
+test("a secret is kept when the file has another of its names", () => {
+  const secretOf = (name: string) => resource(plain(set(1, "", name)), 'class="ocf" provider="systole" type="db"');
+  const [pin, code] = [
+    { name: "pin", type: "secret" },
+    { name: "code", type: "secret" },
+  ];
+  const renaming: Agents = () => ({
+    timeouts: {},
+    parameters: withPasswordTypes([code, { ...pin, renamedTo: "code" }]),
+  });
+  const earlier: Agents = () => ({ timeouts: {}, parameters: [pin] });
+  const record = `<crm_config><cluster_property_set id="set"><nvpair id="record" name="systole-parameters-db" value='{"renames":{"code":"pin"}}'/></cluster_property_set></crm_config>`;
+
+  for (const [running, wanted, version, properties] of [
+    ["pin", "code", renaming, ""],
+    ["code", "pin", renaming, ""],
+    ["code", "pin", earlier, record],
+  ] as const) {
+    const file = fileText(describeConfiguration(cibOf(secretOf(wanted)), version), []);
+    assert.doesNotMatch(file, /hidden1/);
+
+    const { configuration, lost } = configurationOf(evaluate(file), cibOf(properties + secretOf(running)), version);
+    assert.deepEqual(lost, []);
+    assert.ok(formatXml(configuration).includes(`name="${wanted}" value="hidden1"`));
+  }
+});
