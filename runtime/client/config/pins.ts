@@ -13,7 +13,7 @@ import type { SignedBundle } from "../plugins/bundle.ts";
 import type { Plugin } from "../plugins/catalogue.ts";
 import { grantsWithout, withheldOf } from "../plugins/grants.ts";
 import { offerBundle } from "../plugins/offer.ts";
-import { describeVersion } from "../plugins/parameter-changes.ts";
+import { breakingChanges, describeVersion, revertHint } from "../plugins/parameter-changes.ts";
 import { type Proposal, proposeAddition, proposeGrants, proposeUpdate } from "../plugins/proposal.ts";
 import type { Session } from "../session.ts";
 import type { ReadConfiguration } from "./read.ts";
@@ -61,7 +61,25 @@ export async function resolvePins(
   // Services that this file deletes still need their plugin for their stop.
   const others = lock.filter(({ kind, name }) => !pinned.has(`${kind} ${name}`)).map(({ name }) => name);
   const note = `Not pinned in ${file}, and kept: ${others.join(", ")}. "systole plugin remove" removes a plugin.`;
-  return { pending, notes: others.length === 0 ? [] : [note] };
+  return { pending, notes: [...pending.flatMap(refusalNotes), ...(others.length === 0 ? [] : [note])] };
+}
+
+/** A plan runs no tests, but can foresee this result: the pinned version has to run with the present configuration first. */
+function refusalNotes({ plugin, review: { installed, parameters = [] } }: PendingPin): string[] {
+  const changes = breakingChanges(parameters, plugin.parameters);
+  if (changes.length === 0) return [];
+
+  const faults = changes.map(({ name, change, before = name, affected }) => {
+    const users = affected.join(", ");
+    return change === "required" ? `needs ${name} for ${users}` : `does not know ${before} of ${users}`;
+  });
+  const canRevert = installed?.previous?.sha512 === plugin.file && changes.every(({ change }) => change === "renamed");
+  const remedy = canRevert
+    ? revertHint(plugin.name)
+    : "Change these parameters first, with a version that accepts both forms.";
+  return [
+    `This file cannot be applied yet. Plugins are updated before the rest, and the pinned ${plugin.name} ${faults.join(" and ")}. ${remedy}`,
+  ];
 }
 
 function locatedError(error: unknown, place: string): unknown {

@@ -16,7 +16,7 @@ import type { SignedBundle } from "./bundle.ts";
 import { fetchDropIn, findDropIn, listDropIns } from "./drop-ins.ts";
 import { grantsWithout } from "./grants.ts";
 import { offerBundle } from "./offer.ts";
-import { changesInUse, describeVersion, type ParameterChange } from "./parameter-changes.ts";
+import { changesInUse, describeVersion, type ParameterChange, revertHint } from "./parameter-changes.ts";
 import { type Offered, type Proposal, proposeAddition, proposeGrants, proposeUpdate } from "./proposal.ts";
 import { type Approver, type Review, ReviewError } from "./review.ts";
 import { checkRollback, forceWarning, TRIAL_TIMEOUT_MS } from "./trial.ts";
@@ -127,7 +127,7 @@ export async function rollbackPlugin(
   const failure = options.force ? undefined : await checkRollback(session, installed);
   if (failure !== undefined) {
     const isRenamed = parameters?.some(({ change, affected }) => change === "renamed" && affected.length > 0);
-    const hint = isRenamed ? ` To go back to the earlier names: systole plugin rename-parameters ${name} --revert` : "";
+    const hint = isRenamed ? ` ${revertHint(name)}` : "";
     const review = { name, grants: installed.previous?.grants ?? {}, parameters, warnings: [] };
     throw new ReviewError("plugin-unproven", `${failure}${hint}`, review);
   }

@@ -67,6 +67,18 @@ export function changesInUse(
   return parameterChanges(before, after, isPluginKind(kind) ? configuredUses(cib, { kind, name }) : []);
 }
 
+/** The changes for which the test of an update refuses the configured parameters. It may refuse a value, too. */
+export function breakingChanges(changes: readonly ParameterChange[], after: Parameters): ParameterChange[] {
+  return changes.filter(({ change, before, affected }) => {
+    const isUnknownName = change === "renamed" && !after.some(({ name }) => name === before);
+    return affected.length > 0 && (isUnknownName || change === "removed" || change === "required");
+  });
+}
+
+export function revertHint(plugin: string): string {
+  return `To go back to the earlier names: systole plugin rename-parameters ${plugin} --revert`;
+}
+
 export function parameterChanges(before: Parameters, after: Parameters, uses: readonly Use[]): ParameterChange[] {
   const [earlier, renames] = [renamesIn(before), renamesIn(after)];
   const isCurrent = ({ renamedTo }: ParameterDescription): boolean => renamedTo === undefined;

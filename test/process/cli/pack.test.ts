@@ -12,6 +12,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { createServer } from "node:http";
@@ -170,6 +171,25 @@ test("a member of a workspace is packed with its hoisted dependencies and its si
   // Without its link, the directory is no member.
   rmSync(join(scratch, "shop/node_modules/@shop/till"));
   await assert.rejects(bundlePlugin(project), { code: "plugin-outside" });
+});
+
+test("a new project in a workspace is packed with a hoisted library, and stays strict", async () => {
+  write({ "mall/package.json": { name: "mall", private: true, workspaces: ["packages/*"] } });
+  library("mall/node_modules/common", "common");
+  const project = await createProject("resource-agent", "kiosk", join(scratch, "mall/packages"));
+  // As `npm install` links it. This registry lacks the project's tools.
+  symlinkSync(project, join(scratch, "mall/node_modules/kiosk"));
+  appendFileSync(join(project, "kiosk.ts"), 'import "common";\n');
+
+  const tarball = join(scratch, "kiosk.tgz");
+  await writeTarball(await packPlugin(project), tarball);
+  assert.match((await filesIn(readFileSync(tarball))).get("packed/plugin.mjs") ?? "", /code of common/);
+
+  const options = { pluginsBase: scratch, bundleFolder: join(scratch, "bundles"), evaluate: describeInSandbox };
+  const loaded = (await createLoader({ plugins: ["./kiosk.tgz"], ...options }).all()).find(
+    ({ name }) => name === "kiosk",
+  );
+  assert.equal(loaded?.manifest?.strict, true);
 });
 
 test("every template of a plugin can be packed, and a node loads the tarball", async () => {

@@ -2,11 +2,14 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { connect } from "../../../runtime/client/mod.ts";
+import { signDigest } from "../../../runtime/plugin-host/signatures.ts";
 import { ROOT } from "../../docs/pages.ts";
-import { Cluster } from "../../lab/cluster.ts";
+import { Cluster, PROGRAM } from "../../lab/cluster.ts";
 import { runCommand } from "../in-process.ts";
 
 /** Lists its starts and stops in a file. */
@@ -32,15 +35,21 @@ export default defineResourceAgent({
 `;
 const RENAMED = 'Renamed("dir", Type.String())';
 
+const { privateKey, publicKey } = generateKeyPairSync("ed25519");
+
 async function setUp(t: Parameters<typeof Cluster.create>[0]) {
   const cluster = await Cluster.create(t, { nodes: 2 });
   const [one] = cluster.nodes;
   assert.ok(one);
+  const write = (file: string, text: string): void => writeFileSync(join(cluster.directory, file), text);
+  write("key.pem", privateKey.export({ type: "pkcs8", format: "pem" }).toString());
+  write("key.pub.pem", publicKey.export({ type: "spki", format: "pem" }).toString());
+  const keys = [join(cluster.directory, "key.pub.pem")];
+  for (const node of cluster.nodes) cluster.configure(node, { pluginSignatures: { policy: "require", keys } });
   await cluster.startAll();
 
   const marks = join(cluster.directory, "marks");
   mkdirSync(marks);
-  const write = (file: string, text: string): void => writeFileSync(join(cluster.directory, file), text);
   const run = async (line: string, code = 0): Promise<string> => {
     const ran = await runCommand(cluster, one, ...line.split(" "));
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
@@ -49,11 +58,11 @@ async function setUp(t: Parameters<typeof Cluster.create>[0]) {
   const json = async (line: string, code = 0) => JSON.parse(await run(`${line} --json`, code));
 
   /** Returns its pin. */
-  const pack = async (version: string, source: string) => {
+  const pack = async (version: string, source: string, flags = " --key key.pem") => {
     mkdirSync(join(cluster.directory, "lamp"), { recursive: true });
     write("lamp/package.json", JSON.stringify({ name: "lamp", version }));
     write("lamp/lamp.ts", source);
-    const { sha512 } = await json("plugin pack lamp");
+    const { sha512 } = await json(`plugin pack lamp${flags}`);
     return { from: `./lamp-${version}.tgz`, sha512 };
   };
   const configure = (pin: object, parameters: object): void =>
@@ -67,15 +76,19 @@ export default cluster({ properties: { "stonith-enabled": false }, resources: [r
   const calls = (): string => readFileSync(join(marks, "calls"), "utf8").trim();
   const hasPlugin = async (): Promise<boolean> =>
     (await run("cib query")).includes("systole-plugin-resource-agent-lamp");
-  return { cluster, marks, write, run, json, pack, configure, calls, hasPlugin };
+  return { cluster, socketPath: one.socketPath, marks, write, run, json, pack, configure, calls, hasPlugin };
 }
 
 type Bench = Awaited<ReturnType<typeof setUp>>;
 const verbsOf = ({ actions }: { actions: { verb: string }[] }): string[] => actions.map(({ verb }) => verb);
 
 async function install({ marks, run, json, pack, configure, calls, hasPlugin }: Bench): Promise<void> {
-  const pin = { ...(await pack("1.0.0", lamp("dir", "Type.String()"))), without: ["run"] };
+  const unsigned = await pack("1.0.0", lamp("dir", "Type.String()"), "");
+  const pin = { ...unsigned, without: ["run"], signatures: [signDigest(unsigned.sha512, privateKey)] };
   const refusal = async (flags: string, code: number) => (await json(`config apply cluster.ts${flags}`, code)).error;
+
+  configure(unsigned, { dir: marks });
+  assert.equal((await refusal(" --yes", 1)).code, "plugin-signature");
 
   configure({ ...pin, sha512: "sha512-other" }, { dir: marks });
   const mismatch = await refusal(" --yes", 1);
@@ -101,6 +114,12 @@ async function update({ marks, json, pack, configure, calls }: Bench): Promise<v
   const unproven = await json("config apply cluster.ts --yes", 1);
   assert.equal(unproven.error.code, "plugin-unproven");
   assert.deepEqual(unproven.review.parameters.at(-1), { name: "zone", change: "required", affected: ["light"] });
+
+  const elsewhere = lamp("dir", "Type.String()")
+    .replace("default: 1", "default: 2")
+    .replace('".state")) ??', '(params.limit === 1 ? ".state" : ".other"))) ??');
+  configure(await pack("1.1.1", elsewhere), { dir: marks });
+  assert.match((await json("config apply cluster.ts --yes", 1)).error.message, /running before, stopped now/);
 
   const pin = await pack("2.0.0", lamp("directory", RENAMED, ", colour: Type.Optional(Type.String())"));
   configure(pin, { directory: marks, colour: "red" });
@@ -135,6 +154,23 @@ async function rollBack({ cluster, write, run, json, calls }: Bench): Promise<vo
   assert.equal(calls(), "running");
 }
 
+/** A probe makes a history with the new name, which neither the first version nor its successor knows. */
+async function leaveRenameBehind({ marks, run, json, pack, configure, calls }: Bench): Promise<void> {
+  await run("plugin rollback lamp");
+  await run("plugin rename-parameters lamp");
+  await run("resource cleanup light");
+  await run("resource start light --wait");
+
+  configure(await pack("1.0.0", lamp("dir", "Type.String()")), { dir: marks });
+  const { warnings } = await json("config plan cluster.ts", 2);
+  assert.match(warnings.join(), /directory of light.*rename-parameters lamp --revert/);
+
+  await run("plugin rename-parameters lamp --revert");
+  configure(await pack("1.2.0", lamp("dir", "Type.String()", ", more: Type.Optional(Type.String())")), { dir: marks });
+  await run("config apply cluster.ts --yes --wait");
+  assert.equal(calls(), "running");
+}
+
 /** The reload and the stop begin with the record of the first version's start. */
 async function reloadAndStop({ run, calls }: Bench): Promise<void> {
   assert.match(await run("plugin update ./lamp-2.0.0.tgz --yes"), /~ +directory +renamed, was dir +affects light/);
@@ -144,6 +180,30 @@ async function reloadAndStop({ run, calls }: Bench): Promise<void> {
 
   await run("resource stop light --wait");
   assert.equal(calls(), "running stopped");
+}
+
+/** Another operator's change arrives between the two commits. */
+async function applyHalf({ cluster, socketPath, marks, run, json, pack, configure }: Bench): Promise<void> {
+  configure(await pack("2.1.0", lamp("directory", RENAMED)), { directory: marks, limit: 3 });
+  const interfere = () =>
+    spawnSync(process.execPath, [PROGRAM, "property", "set", "batch-limit", "7"], {
+      env: { SYSTOLE_SOCKET: socketPath },
+    });
+
+  const client = await connect({ socket: socketPath });
+  try {
+    const change = await client.config.load(join(cluster.directory, "cluster.ts"));
+    const applied = change
+      .approvePluginsWith(async () => true)
+      .apply({ onProgress: ({ kind }) => kind === "step" && interfere() });
+    await assert.rejects(applied, { code: "stale", message: /\(lamp\).*Apply the file again/ });
+  } finally {
+    await client.close();
+  }
+
+  assert.deepEqual((await json("config plan cluster.ts", 2)).plugins ?? [], []);
+  await run("config apply cluster.ts --yes");
+  assert.equal((await json("config plan cluster.ts")).same, true);
 }
 
 function checkTypes({ cluster: { directory }, write }: Bench): void {
@@ -194,6 +254,8 @@ test("a pinned plugin, and a parameter that it renames", async (t) => {
   await t.test("apply installs it only as pinned, checked and approved", () => install(bench));
   await t.test("apply tests an update, and a new name restarts nothing", () => update(bench));
   await t.test("an export pins it, and a rollback needs the earlier names", () => rollBack(bench));
+  await t.test("a version without the rename restarts nothing either", () => leaveRenameBehind(bench));
   await t.test("what the first version started is reloaded and stopped", () => reloadAndStop(bench));
+  await t.test("an apply that fails after the plugins says so, and the next one finishes it", () => applyHalf(bench));
   await t.test("its type gives typed parameters", () => checkTypes(bench));
 });
