@@ -262,8 +262,13 @@ function agrees(present: Observation, candidate: Observation): boolean {
 
 /** Dependencies that discard all changes. */
 function discardingDeps(deps: InstanceDeps): InstanceDeps {
+  const copies = new Map<string, InstanceState>();
   const states: StateStore = {
-    of: (instance) => copyOnWrite(deps.states.of(instance)),
+    of(instance) {
+      const copy = copies.get(instance) ?? copyOnWrite(deps.states.of(instance));
+      copies.set(instance, copy);
+      return copy;
+    },
     instances: () => deps.states.instances(),
   };
   return {
