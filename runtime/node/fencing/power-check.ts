@@ -23,6 +23,7 @@ import { checkSlot } from "./sbd-disk.ts";
 const READING_TIMEOUT_MS = 10_000;
 /** Nobody waits for a periodic check. It still ends before the next is due. */
 const PERIODIC_CHECK_TIMEOUT_MS = 300_000;
+/** A fence may be given many minutes to switch, but no reading that works takes longer than this. */
 const MAX_READING_TIMEOUT_MS = 60_000;
 const MAX_PROBLEM_CHARACTERS = 1_000;
 

@@ -7,6 +7,7 @@ import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
 import { withFailedReload } from "../../model/failed-reload.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
+import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError, OCF_OK } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
@@ -374,7 +375,7 @@ export class Dispatcher {
     const report = failedReload === undefined ? attempt.report : withFailedReload(attempt.report, failedReload.reason);
     if (missingSecret === undefined) return report === undefined ? attempt : { ...attempt, report };
 
-    const degraded = `It cannot be started here again: ${missingSecret} ${report?.degraded ?? ""}`.trim();
+    const degraded = `${UNSTARTABLE} ${missingSecret} ${report?.degraded ?? ""}`.trim();
     return { ...attempt, report: { ...report, degraded } };
   }
 }
