@@ -76,6 +76,8 @@ export interface WriteOptions {
   readonly preserve?: boolean;
   /** Resolves only when the file and its name are on the disk. */
   readonly flush?: boolean;
+  /** A name for appends that belong together. One rejects with `unimplemented` if the file is not that of the previous one in this call. */
+  readonly series?: string;
 }
 
 /** Under `permissions.write`. */

@@ -27,14 +27,22 @@ export interface ProgramOptions {
   readonly user?: string;
 }
 
-/** Options of `ctx.shell`. */
-export interface ShellOptions extends ProgramOptions {
+/** Options of `ctx.shell` and `ctx.spawn`. */
+export interface SubprocessOptions extends ProgramOptions {
   /** With false, the program gets `env` instead of the node's environment. In another `directory` than `/`, it still gets `PATH`. */
   readonly inheritEnv?: boolean;
+  /** These streams end only when the processes that the program leaves running have closed them too. Others end soon after its exit. */
+  readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
+}
+
+/** Options of `ctx.shell`. */
+export interface ShellOptions extends SubprocessOptions {
+  /** Runs the script in `/bin/sh`. */
+  readonly posix?: boolean;
 }
 
 /** Options of `ctx.spawn`. */
-export interface SpawnOptions extends ShellOptions {
+export interface SpawnOptions extends SubprocessOptions {
   /** The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted. */
   readonly pipeline?: readonly (readonly string[])[];
 }

@@ -21,9 +21,9 @@ const LEVEL_6_CONNECTION_OPTIONS = [
 const LEVEL_6_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   net: LEVEL_6_CONNECTION_OPTIONS,
   unix: LEVEL_6_CONNECTION_OPTIONS,
-  write: ["flush"],
-  run: ["inheritEnv"],
-  shell: ["inheritEnv"],
+  write: ["flush", "series"],
+  run: ["inheritEnv", "awaitedOutput"],
+  shell: ["inheritEnv", "awaitedOutput", "posix"],
 };
 
 /** Functions and fields that level 5 lacks, likewise. */

@@ -18,6 +18,8 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
     | {
         readonly role: "program";
         readonly hasInput: boolean;
+        /** These do not time out after the exit, until `releaseOutput`. */
+        readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
         /** Runs as this user, without supplementary groups. */
         readonly user?: { readonly uid: number; readonly gid: number } | undefined;
       }
@@ -44,6 +46,8 @@ export interface Child {
   readonly finished: Promise<ExitStatus | undefined>;
   /** Does nothing after the exit. */
   signalGroup(signal: string): void;
+  /** Ends the wait for `awaitedOutput`. */
+  releaseOutput(): void;
 }
 
 /** Signals a process group, which may be empty. */
@@ -82,6 +86,11 @@ function outputEnded(child: ChildProcess): Promise<void> {
   });
 }
 
+function awaitedOutputClosed(child: ChildProcess, request: ChildRequest): Promise<unknown> {
+  const names = request.role === "program" ? (request.awaitedOutput ?? []) : [];
+  return Promise.all(names.map((name) => new Promise((resolve) => child[name]?.once("close", resolve))));
+}
+
 /**
  * Blocks this thread until the program is loaded. Rejects with the system's error.
  * `onLeftover` takes each output pipe when the child has finished.
@@ -100,8 +109,13 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
       resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal });
     });
   });
+  let releaseOutput = (): void => undefined;
+  const awaited = new Promise((resolve) => {
+    releaseOutput = () => resolve(undefined);
+    void awaitedOutputClosed(child, request).then(resolve);
+  });
   const finished = exited.then(async (status) => {
-    await ended;
+    await Promise.all([ended, awaited]);
     for (const pipe of [stdout, stderr]) onLeftover(pipe);
     return status;
   });
@@ -115,6 +129,7 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
     stderr,
     exited,
     finished,
+    releaseOutput,
     get hasExited() {
       return ended !== undefined;
     },

@@ -123,7 +123,7 @@ async function start(
   options: ShellOptions,
 ): Promise<Subprocess> {
   await checkProgramOptions(parts, options);
-  const { directory = "/" } = options;
+  const { directory = "/", awaitedOutput = [] } = options;
   const { found = program, ...started } = await commandLine(parts, program, args, options);
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];
   let child: Child | undefined;
@@ -131,13 +131,14 @@ async function start(
     for (const reader of [stdout, stderr]) reader.abort(reason);
     if (child === undefined) return;
     terminate(child);
+    child.releaseOutput();
     child.stdin?.destroy();
   };
   const release = scope.add("run", close);
   const { lifetime } = scope;
   try {
     const context = { signal: lifetime.signal, forResource: parts.forResource };
-    child = await startChild(found, { role: "program", ...started, directory, hasInput: true }, context);
+    child = await startChild(found, { role: "program", ...started, directory, hasInput: true, awaitedOutput }, context);
   } catch (error) {
     release();
     throw error;
@@ -163,7 +164,8 @@ export function grantedPrograms(
     async shell(script, options = {}) {
       grants.check({ kind: "shell", script });
       // Node's pipes are sockets, and a bash that finds one as its input would read ~/.bashrc.
-      const [shell, ...flags] = ownFacts(BASH) === undefined ? (["/bin/sh"] as const) : ([BASH, "--norc"] as const);
+      const isBash = options.posix !== true && ownFacts(BASH) !== undefined;
+      const [shell, ...flags] = isBash ? ([BASH, "--norc"] as const) : (["/bin/sh"] as const);
       return await start(parts, scope, shell, [...flags, "-c", "--", script], options);
     },
   };

@@ -13,7 +13,14 @@ const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, String: Tex
 const id = Integer({ minimum: 1 });
 const path = Text();
 const tls = Optional(tlsOptions);
-const programOptions = { env, inheritEnv: Optional(Flag()), directory: Optional(Text()), user: Optional(Text()) };
+const programOptions = {
+  env,
+  inheritEnv: Optional(Flag()),
+  directory: Optional(Text()),
+  user: Optional(Text()),
+  awaitedOutput: Optional(List(Type.Enum(["stdout", "stderr"]), { maxItems: 2 })),
+};
+const shellOptions = Form({ ...programOptions, posix: Optional(Flag()) }, strict);
 const spawnOptions = Form({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) }, strict);
 const timeoutMs = Optional(Integer({ minimum: 1, maximum: 2_147_483_647 }));
 const route = { localAddress: Optional(Text({ maxLength: 255 })), family: Optional(Type.Enum([4, 6])) };
@@ -30,6 +37,7 @@ const writeOptions = Optional(
       exclusive: Optional(Flag()),
       preserve: Optional(Flag()),
       flush: Optional(Flag()),
+      series: Optional(Text({ maxLength: 64 })),
     },
     strict,
   ),
@@ -152,7 +160,7 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
   ),
   method(
     "shell",
-    Form({ id, script: Text(), options: Optional(Form(programOptions, strict)) }),
+    Form({ id, script: Text(), options: Optional(shellOptions) }),
     async ({ io, lifetime }, { id, script, options }) => {
       const { pid } = await Handles.of(lifetime).open(id, () => io().shell(script, options), subprocessHandle);
       return { pid };

@@ -33,6 +33,12 @@ const STDIO_MODES: readonly unknown[] = ["pipe", "overlapped", "ignore", "inheri
 /** stdin, stdout and stderr. */
 const STANDARD_STREAMS = 3;
 
+/** What the option `stdio` says for one descriptor. */
+export function stdioMode(stdio: unknown, index: number): unknown {
+  const given = (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
+  return given === "overlapped" ? "pipe" : given;
+}
+
 function signalName(signal: string | number): string {
   return Object.keys(SIGNALS).find((name) => SIGNALS[name] === signal) ?? String(signal);
 }
@@ -63,6 +69,7 @@ async function* wholeCharacters(reader: ByteReader): AsyncGenerator<Buffer> {
 class Output extends Readable {
   #waiting: (() => void)[] = [];
   #draining = false;
+  readonly #closed = new Promise((resolve) => this.once("close", resolve));
 
   override _read(): void {
     for (const resume of this.#waiting.splice(0)) resume();
@@ -80,7 +87,12 @@ class Output extends Readable {
     this._read();
   }
 
+  /** Resolves at the end of the output, or when the stream is destroyed: a leftover process may hold the pipe open. */
   async fill(reader: ByteReader, guard: ChildOptions["guard"]): Promise<void> {
+    await Promise.race([this.#copy(reader, guard), this.#closed]);
+  }
+
+  async #copy(reader: ByteReader, guard: ChildOptions["guard"]): Promise<void> {
     for await (const chunk of wholeCharacters(reader)) {
       if (this.destroyed) continue;
       guard(() => this.push(chunk));
@@ -121,10 +133,7 @@ export class Child extends EventEmitter {
     super();
     this.#options = options;
     const { stdio } = options;
-    const mode = (index: number): unknown => {
-      const given = (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
-      return given === "overlapped" ? "pipe" : given;
-    };
+    const mode = (index: number): unknown => stdioMode(stdio, index);
     if (Array.isArray(stdio) && stdio.slice(STANDARD_STREAMS).includes("pipe"))
       reportUnsupported("A fourth pipe in stdio", "Use stdin, stdout and stderr.");
 

@@ -1,6 +1,15 @@
 // Starts a command over `ctx`: one program, a pipeline of programs, or a shell script.
 
-import type { ByteReader, ByteWriter, ExitStatus, Shell, Spawn, SpawnOptions, Subprocess } from "../../mod.ts";
+import type {
+  ByteReader,
+  ByteWriter,
+  ExitStatus,
+  Shell,
+  ShellOptions,
+  Spawn,
+  SpawnOptions,
+  Subprocess,
+} from "../../mod.ts";
 import { AgentError, isAgentError } from "../../mod.ts";
 import { type ArgumentList, type Fragment, parseCommand } from "./parse.ts";
 import { toScript } from "./script.ts";
@@ -106,7 +115,7 @@ function toJob(first: Member, others: readonly Member[], pipefail: boolean): Job
   };
 }
 
-async function startScript(launcher: Launcher, script: string, needsShell: string, options: SpawnOptions) {
+async function startScript(launcher: Launcher, script: string, needsShell: string, options: ShellOptions) {
   try {
     return await launcher.shell(script, options);
   } catch (error) {
@@ -122,15 +131,17 @@ async function startScript(launcher: Launcher, script: string, needsShell: strin
 export interface LaunchOptions extends SpawnOptions {
   /** Any failed program fails a pipeline, not only the last one. */
   readonly pipefail?: boolean;
+  /** A script runs in sh. */
+  readonly posix?: boolean;
   /** Commands that are connected to this one: it starts only if they are granted too. */
   readonly connected?: readonly ArgumentList[];
 }
 
 /** Rejects like `ctx.spawn`, after terminating the programs that it has started. The caller must `wait` for the job at once. */
 export async function launch(launcher: Launcher, plan: Plan, options: LaunchOptions): Promise<Job> {
-  const { pipefail = false, connected = [], ...how } = options;
+  const { pipefail = false, connected = [], posix = false, ...how } = options;
   if ("script" in plan) {
-    const process = await startScript(launcher, plan.script, plan.needsShell, how);
+    const process = await startScript(launcher, plan.script, plan.needsShell, posix ? { ...how, posix } : how);
     return toJob({ program: "The shell command", process }, [], pipefail);
   }
   const members: Member[] = [];

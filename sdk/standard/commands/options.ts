@@ -2,10 +2,11 @@
 
 import type { ExecFileOptions, SpawnOptions } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import type { ShellOptions } from "../../mod.ts";
 import type { Call } from "../call.ts";
-import { ignored, keepsEarlierBehaviour, type OptionTable, refused } from "../options.ts";
-import { definedVariables } from "./launch.ts";
+import { env as processEnv } from "../node/process.ts";
+import { ignored, keepsEarlierBehaviour, type OptionTable, refused, reportUnsupported } from "../options.ts";
+import { stdioMode } from "./child.ts";
+import { definedVariables, type LaunchOptions } from "./launch.ts";
 
 export type ChildProcessOptions = SpawnOptions & ExecFileOptions;
 
@@ -21,7 +22,7 @@ export const CHILD_PROCESS: OptionTable<ChildProcessOptions> = {
   encoding: "supported",
   maxBuffer: "supported",
   shell: ignored(
-    "Scripts run in bash. Run another shell as a program.",
+    "Scripts run in sh or bash. Run another shell as a program.",
     (shell) => typeof shell === "boolean" || /^$|(^|\/)(ba)?sh$/.test(String(shell)),
   ),
   argv0: ignored("Run the program through a link of that name."),
@@ -42,10 +43,39 @@ function inheritsEnvironment(call: Call, env: object | undefined): boolean {
   );
 }
 
-export function programOptions(call: Call, { cwd, env }: ChildProcessOptions): ShellOptions {
+/** The variables that programs get from the node, and that `process.env` does not show. */
+const NODE_VARIABLES = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ", "TMPDIR"];
+
+/** `HOME: undefined` removes a variable, and `HOME: process.env.HOME` keeps it. Here they look the same. */
+function checkUndefinedVariables(env: Readonly<Record<string, unknown>>): void {
+  const name = NODE_VARIABLES.find((one) => one in env && env[one] === undefined);
+  if (name === undefined || !("NODE_ENV" in env)) return;
+  reportUnsupported(
+    `Setting ${name} to undefined beside process.env`,
+    "Leave it out to keep the node's value. To remove it, list the whole environment without process.env.",
+  );
+}
+
+/** What the plugin has written to `process.env`. */
+function assignedVariables(): Record<string, string> {
+  const { NODE_ENV, ...others } = processEnv;
+  return definedVariables(NODE_ENV === "production" ? others : processEnv);
+}
+
+/** Whether programs get the shell and the pipes of Node.js. An older node has only its own. */
+export function startsLikeNode(call: Call): boolean {
+  return call.isStrict && !call.isOnOlderNode;
+}
+
+export function programOptions(call: Call, { cwd, env, stdio, shell }: ChildProcessOptions): LaunchOptions {
+  if (env) checkUndefinedVariables(env);
+  const awaitedOutput = (["stdout", "stderr"] as const).filter((_, index) => stdioMode(stdio, index + 1) === "pipe");
+  const posix = shell === true || /(^|\/)sh$/.test(String(shell));
+
   return {
-    env: definedVariables(env ?? {}),
+    env: definedVariables(env ?? (call.isStrict ? assignedVariables() : {})),
     ...(inheritsEnvironment(call, env ?? undefined) ? {} : { inheritEnv: false }),
     ...(cwd ? { directory: typeof cwd === "string" ? cwd : fileURLToPath(cwd) } : {}),
+    ...(startsLikeNode(call) ? { awaitedOutput, posix } : {}),
   };
 }

@@ -3,19 +3,48 @@
 import { Buffer } from "node:buffer";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { FileReader, FileWriter } from "../../mod.ts";
+import { AgentError, type FileReader, type FileWriter } from "../../mod.ts";
 import { currentCall } from "../call.ts";
 import { systemError, toSystemError } from "../errors.ts";
 import { homedir } from "../node/os.ts";
+import { reportUnsupported } from "../options.ts";
 
 export type PathLike = string | URL | Uint8Array;
 export type Files = FileReader & FileWriter;
 
-export function toPath(path: PathLike): string {
-  if (typeof path === "string") return resolve("/", path);
+function spellingOf(path: PathLike): string {
+  if (typeof path === "string") return path;
   if (path instanceof URL) return fileURLToPath(path);
-  if (path instanceof Uint8Array) return resolve("/", Buffer.from(path).toString());
+  if (path instanceof Uint8Array) return Buffer.from(path).toString();
   throw systemError("ERR_INVALID_ARG_TYPE", `A path must be a string, a Buffer or a URL, not ${typeof path}.`);
+}
+
+export function toPath(path: PathLike): string {
+  return resolve("/", spellingOf(path));
+}
+
+/** `..` after a name, which may be a link or missing, or `.` after the last name. */
+const DOTS_AFTER_NAME = /(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*(?:\.\.(?:\/|$)|\.\/*$)/;
+/** They work on directories alone. */
+const DIRECTORY_CALLS = ["scandir", "mkdir", "rmdir"];
+/** They work on no directory. */
+const FILE_CALLS = ["open", "unlink", "rename"];
+
+/** Paths are normalized as text, for the permissions. This finds those to which the kernel may give another meaning. */
+export async function checkSpelling(files: Files, syscall: string, given: PathLike): Promise<void> {
+  const spelling = spellingOf(given);
+  if (DOTS_AFTER_NAME.test(spelling))
+    reportUnsupported("A path with .. or a final . after a name", "Normalize it with path.resolve.");
+  if (!/[^/]\/+$/.test(spelling) || DIRECTORY_CALLS.includes(syscall)) return;
+
+  const refuse = (): void => reportUnsupported("A final slash after a file or link", "Remove the slash.");
+  if (FILE_CALLS.includes(syscall)) return refuse();
+  if (!currentCall("node:fs").isStrict) return;
+
+  const status = await files.stat(toPath(given), { followLinks: syscall !== "rm" && syscall !== "lstat" });
+  if (status === undefined || status.type === "directory") return;
+  if (status.type === "symlink") return refuse();
+  throw new AgentError("generic", `${spelling} is not a directory.`, { systemCode: "ENOTDIR" });
 }
 
 export function codeOf(error: unknown): unknown {
@@ -38,7 +67,11 @@ export async function perform<Result>(
   const path = given === "" ? given : toPath(given);
   let result: Result | undefined;
   try {
-    if (!isAlwaysMissing(path)) result = await operation(currentCall("node:fs").context.fs, path);
+    if (!isAlwaysMissing(path)) {
+      const files = currentCall("node:fs").context.fs;
+      await checkSpelling(files, syscall, given);
+      result = await operation(files, path);
+    }
   } catch (error) {
     throw toSystemError(error, { syscall, path, ...details });
   }

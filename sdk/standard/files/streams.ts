@@ -3,8 +3,8 @@
 import { Buffer } from "node:buffer";
 import { errorMonitor } from "node:events";
 import { addAbortSignal, finished, Readable, Writable } from "node:stream";
-import { currentCall, findCall } from "../call.ts";
-import { type Options, type PathLike, readFile, toOptions, writeFile } from "../node/fs-promises.ts";
+import { type Call, currentCall, findCall } from "../call.ts";
+import { type Options, type PathLike, readFile, toOptions, writeInSeries } from "../node/fs-promises.ts";
 import { setImmediate } from "../node/timers.ts";
 import { checkOptions } from "../options.ts";
 import { READ_STREAM, WRITE_STREAM } from "./options.ts";
@@ -92,19 +92,22 @@ class FileWriteStream extends Writable {
   #wasOpened = false;
   readonly #mode: Options["mode"];
   readonly #isFlushed: boolean;
+  /** Node.js would go on with a file that has been renamed. In a series, the write fails then. */
+  readonly #series: { readonly series?: string };
   readonly #closed = new Promise<void>((resolve) => this.once("close", resolve));
   /** Also for a stream that emits no `close`. */
   readonly #failed = new Promise<void>((resolve) => this.once(errorMonitor, () => resolve()));
   /** The latest request. After a failure it stays rejected. */
   #latest: Promise<void>;
 
-  constructor(path: PathLike, options: StreamOptions) {
+  constructor(call: Call, path: PathLike, options: StreamOptions) {
     const { encoding, flags, mode, flush } = options;
     super({ ...baseOptions(options), defaultEncoding: encoding ?? "utf8" });
     this.path = path;
     this.#mode = mode;
     this.#isFlushed = flush === true;
-    this.#latest = writeFile(path, "", { flag: flags, mode });
+    this.#series = call.isStrict && !call.isOnOlderNode ? { series: crypto.randomUUID() } : {};
+    this.#latest = this.#write("", { flag: flags, mode });
     this.#report((error) => {
       if (error) return void this.destroy(error);
       this.#wasOpened = true;
@@ -136,7 +139,7 @@ class FileWriteStream extends Writable {
   }
 
   override _final(done: Done): void {
-    if (this.#isFlushed) this.#latest = this.#latest.then(() => writeFile(this.path, "", { flag: "a", flush: true }));
+    if (this.#isFlushed) this.#latest = this.#latest.then(() => this.#write("", { flag: "a", flush: true }));
     this.#report(done);
   }
 
@@ -146,10 +149,14 @@ class FileWriteStream extends Writable {
     this.#latest.then(finish, finish);
   }
 
+  #write(data: string | Buffer, options: Options): Promise<void> {
+    return writeInSeries(this.#series, this.path, data, options);
+  }
+
   async #append(bytes: Buffer): Promise<void> {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const piece = bytes.subarray(at, at + PIECE_BYTES);
-      await writeFile(this.path, piece, { flag: "a", mode: this.#mode });
+      await this.#write(piece, { flag: "a", mode: this.#mode });
       this.bytesWritten += piece.length;
     }
   }
@@ -176,6 +183,5 @@ function guarded(callback: () => void): void {
 
 export function createWriteStream(path: PathLike, options?: StreamOptions | BufferEncoding): Writable {
   checkOptions("fs.createWriteStream", WRITE_STREAM, options);
-  currentCall("createWriteStream of node:fs");
-  return new FileWriteStream(path, toOptions(options));
+  return new FileWriteStream(currentCall("createWriteStream of node:fs"), path, toOptions(options));
 }

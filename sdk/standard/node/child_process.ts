@@ -5,7 +5,12 @@ import { isAgentError } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { Child, NOT_FOUND_EXIT_CODE, type ShellFailure } from "../commands/child.ts";
 import { launch, type Plan, planCommand } from "../commands/launch.ts";
-import { CHILD_PROCESS, type ChildProcessOptions as Options, programOptions } from "../commands/options.ts";
+import {
+  CHILD_PROCESS,
+  type ChildProcessOptions as Options,
+  programOptions,
+  startsLikeNode,
+} from "../commands/options.ts";
 import { systemError, toSystemError, unsupported } from "../errors.ts";
 import { checkOptions, keepsEarlierBehaviour } from "../options.ts";
 
@@ -42,13 +47,24 @@ function startError(call: Call, error: unknown, program: string, args: readonly 
   return systemError("ENOENT", error.message, { ...details, cause: error });
 }
 
+/** `echo` is built into a shell, which treats options and backslashes in another way than the program does. */
+function planShellCommand(call: Call, command: string): Plan {
+  const plan = planCommand([command]);
+  if (!startsLikeNode(call) || "script" in plan) return plan;
+
+  const dependsOnShell = plan.pipeline.some(
+    ([program, ...args]) => program === "echo" && args.some((word) => /\\|^-(?:[neE]*[eE]|nn|-[hv])/.test(word)),
+  );
+  return dependsOnShell ? { script: command, needsShell: "an option or backslash for echo" } : plan;
+}
+
 export function spawn(program: string, ...rest: Rest): Child {
   const { args, options } = sort(rest);
   const call = currentCall("node:child_process");
   checkOptions("node:child_process", CHILD_PROCESS, options);
   const { shell, stdio, signal, killSignal, timeout = 0 } = options;
   const command = [program, ...args].join(" ");
-  const plan: Plan = shell ? planCommand([command]) : { pipeline: [[program, ...args]] };
+  const plan: Plan = shell ? planShellCommand(call, command) : { pipeline: [[program, ...args]] };
   const how = programOptions(call, options);
 
   const child = new Child(() => launch(call.context, plan, how), {
@@ -73,6 +89,13 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
   const { maxBuffer = MAX_BUFFER_BYTES, encoding: wanted = "utf8" } = options;
   const encoding = wanted !== null && Buffer.isEncoding(wanted) ? wanted : undefined;
 
+  // The signal misses a process that the program has left running, which would delay `close`.
+  const isAwaited = startsLikeNode(currentCall("node:child_process"));
+  const abandonOutput = (): void => {
+    for (const stream of isAwaited ? [child.stdout, child.stderr] : []) stream?.destroy();
+  };
+  const timer = options.timeout ? setTimeout(abandonOutput, options.timeout) : undefined;
+
   let failure: Error | undefined;
   const [stdout, stderr] = [child.stdout, child.stderr].map((stream) => {
     const chunks: Buffer[] = [];
@@ -86,6 +109,7 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
       const tooLong = new RangeError(`The output is longer than maxBuffer (${maxBuffer}).`);
       failure = Object.assign(tooLong, { code: "ERR_CHILD_PROCESS_STDIO_MAXBUFFER" });
       child.kill(options.killSignal);
+      abandonOutput();
     });
     return chunks;
   });
@@ -94,8 +118,10 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
     encoding === undefined ? Buffer.concat(chunks) : Buffer.concat(chunks).toString(encoding);
   child.on("error", (error: Error) => {
     failure ??= error;
+    abandonOutput();
   });
   child.once("close", (code: number | null, signal: string | null) => {
+    clearTimeout(timer);
     if (code !== 0 && failure === undefined) {
       // Without the arguments, which may be secret.
       const how = signal === null ? `exit code ${code}` : signal;

@@ -2,10 +2,11 @@
 
 import { Buffer } from "node:buffer";
 import { dirname, join, relative } from "node:path";
+import type { WriteOptions } from "../../mod.ts";
 import { currentCall } from "../call.ts";
 import { abortError, systemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
-import { change, codeOf, isAlwaysMissing, type PathLike, perform, toPath } from "../files/operation.ts";
+import { change, checkSpelling, codeOf, isAlwaysMissing, type PathLike, perform, toPath } from "../files/operation.ts";
 import { READ_FILE, WRITE_FILE } from "../files/options.ts";
 import { rm, rmdir, unlink } from "../files/removal.ts";
 import { checkOptions, isSupportedByNode, reportUnsupported } from "../options.ts";
@@ -74,7 +75,16 @@ async function toBytes(data: Data, encoding: BufferEncoding): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-export async function writeFile(path: PathLike, data: Data, options?: OptionsOrEncoding): Promise<void> {
+export function writeFile(path: PathLike, data: Data, options?: OptionsOrEncoding): Promise<void> {
+  return writeInSeries({}, path, data, options);
+}
+
+export async function writeInSeries(
+  series: Pick<WriteOptions, "series">,
+  path: PathLike,
+  data: Data,
+  options?: OptionsOrEncoding,
+): Promise<void> {
   checkOptions("fs.writeFile", WRITE_FILE, options);
   const { encoding, flag = "w", mode, signal, flush } = toOptions(options);
   if (!/^[wa][xs]?\+?$/.test(flag)) throw unsupported(`Writing with the flag ${flag}`, "Use w, wx, a or ax.");
@@ -85,7 +95,7 @@ export async function writeFile(path: PathLike, data: Data, options?: OptionsOrE
     (flush === true || flag.includes("s")) && isSupportedByNode(currentCall("node:fs"), "Flushing a file");
   const how = { append: flag.startsWith("a"), exclusive: flag.includes("x"), preserve: true, ...creationMode(mode) };
   await change("open", path, (files, absolute) =>
-    files.writeBytes(absolute, bytes, isFlushed ? { ...how, flush: true } : how),
+    files.writeBytes(absolute, bytes, { ...how, ...series, ...(isFlushed ? { flush: true } : {}) }),
   );
 }
 
@@ -161,7 +171,12 @@ export async function mkdtemp(prefix: string, options?: NameOptions | NameEncodi
 }
 
 export function rename(from: PathLike, to: PathLike): Promise<void> {
-  return change("rename", from, (files, absolute) => files.rename(absolute, toPath(to)), { dest: `${to}` });
+  return change(
+    "rename",
+    from,
+    (files, absolute) => checkSpelling(files, "rename", to).then(() => files.rename(absolute, toPath(to))),
+    { dest: `${to}` },
+  );
 }
 
 /** -1 leaves the owner or the group as it is. */

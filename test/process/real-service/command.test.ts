@@ -1,13 +1,15 @@
 // The output, exit codes and refusals of `systole conform --real`, and its subtests in `node:test`.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { conformRealService } from "systole/testing";
 import { REAL_RULES } from "../../../runtime/cli/real-service/rules.ts";
 import { CHECKS } from "../../../runtime/cli/real-service/verdicts.ts";
 import { readPage } from "../../docs/pages.ts";
+import { eventually } from "../../eventually.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
 import { attempt } from "../../lab/command.ts";
 import { requires } from "../../lab/requires.ts";
@@ -91,6 +93,24 @@ describe("in isolation", { skip: requires("namespaces", "overlays"), concurrency
 
     assert.match(JSON.stringify(verdicts), /^\[{"rule":"stop-leaves-nothing","is":"broken".*\(sleep\)/);
   });
+
+  for (const signal of ["SIGINT", "SIGKILL"] as const)
+    test(`the compiled module of a plugin with full trust is removed after ${signal}`, async (t) => {
+      const project = mkdtempSync("/tmp/systole-real-");
+      t.after(() => rmSync(project, { recursive: true }));
+      writeFileSync(join(project, "package.json"), JSON.stringify(TRUSTED_PACKAGE));
+      writeFileSync(join(project, "forgetful.ts"), FORGETFUL);
+      const isCompiled = () =>
+        readdirSync(project, { recursive: true, encoding: "utf8" }).some((name) => /^systole-trusted-.*\//.test(name));
+
+      const words = [PROGRAM, "conform", project, "--real", "--full-trust", "--setup", "sleep 300"];
+      const command = spawn(process.execPath, words, { env: { ...process.env, TMPDIR: project }, stdio: "ignore" });
+      t.after(() => command.kill("SIGKILL"));
+      await eventually(isCompiled, "the module is compiled");
+      command.kill(signal);
+
+      await eventually(() => !isCompiled(), "the module is removed");
+    });
 
   test("testRealService passes, fails and skips one subtest for each rule", async () => {
     const setup = {

@@ -144,6 +144,17 @@ function defineFor(name: string, user: Command): void {
     ]);
   });
 
+  test(`${name}: a file of another group can be removed for a check`, { skip }, async () => {
+    const file = join(PROJECT, randomUUID());
+    runSync(["install", "-m", "644", "-o", "65534", "-g", "0", "/dev/null", file]);
+    const agent = [NODE, "/srv/release/dist/systole.mjs", "conform", "/srv/release/test/process/real-service/roles.ts"];
+    const flags = ["--real", "--rule", "probes-without-software", "--params", `mistake=${file}`];
+
+    const { out, err } = await attempt([...user, ...agent, ...flags], { cwd: PROJECT });
+
+    assert.match(out + err, /^Kept: probes-without-software/);
+  });
+
   for (const signal of ["SIGINT", "SIGKILL"] as const)
     test(`${name}: no process is left after ${signal}`, { skip }, async () => {
       const before = liveProcesses();

@@ -1,8 +1,7 @@
 // Loads a plugin from a local path or from the built-in ones, without a node, for the authoring tools.
 
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { basename, resolve } from "node:path";
 import type { PluginKind } from "../../../../sdk/mod.ts";
 import { bundlePlugin, orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -13,6 +12,7 @@ import { openPackage, trustedSource } from "../../../plugin-host/bundling.ts";
 import type { PluginDescription } from "../../../plugin-host/contracts.ts";
 import { bundledFiles, describePlugin, type PluginSource, trustOf } from "../../../plugin-host/describing.ts";
 import { describeInSandbox } from "../../../plugin-host/sandboxing.ts";
+import { processDirectory } from "./temporary-directory.ts";
 
 /** `name` is derived from the file name, because the manifest has not been read yet. */
 export interface PluginModule {
@@ -39,8 +39,7 @@ async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<P
       const text = `Plugin ${file} asks for full trust: it runs outside the sandbox, so it was not loaded. With --full-trust it runs here with your rights.`;
       throw new SystoleError("plugin-trust", text);
     }
-    const directory = mkdtempSync(join(tmpdir(), "systole-trusted-"));
-    process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+    const directory = await processDirectory("systole-trusted-");
     const source = await orPluginFailure(trustedSource({ ...opened, shown: file }, directory, { checksOwners: false }));
     return { name: nameOf(file), source };
   } finally {

@@ -1,9 +1,10 @@
 // Checks that remove the files of the service: those that its parameters name, and those that the agent has used or passed to a program.
 
-import { lstatSync, renameSync, rmSync } from "node:fs";
+import { copyFileSync, lstatSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { resolve } from "node:path";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { plainText } from "../../../model/one-line.ts";
+import { systemCode } from "../../../os/errors.ts";
 import { type Bench, type Checks, violation } from "../bench.ts";
 import { formatParts } from "../service.ts";
 
@@ -17,12 +18,23 @@ function candidates({ agent, resource }: Bench): string[] {
   return [...new Set(paths)].filter((path) => !SYSTEM_FILES.test(path)).sort();
 }
 
+/** Without root, an overlay cannot rename a file whose owner or group is another's, but it can delete one. */
+function move(from: string, to: string): void {
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    if (systemCode(error) !== "EOVERFLOW") throw error;
+    copyFileSync(from, to);
+    unlinkSync(from);
+  }
+}
+
 /** Programs and sockets stay: they may be the agent's only way to an engine. So does what cannot be renamed, such as a mount point. */
 function moveAside(path: string): boolean {
   try {
     const facts = lstatSync(path);
     if (!facts.isDirectory() && !(facts.isFile() && (facts.mode & 0o111) === 0)) return false;
-    renameSync(path, path + ASIDE);
+    move(path, path + ASIDE);
     return true;
   } catch {
     return false;

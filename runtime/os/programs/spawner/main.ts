@@ -81,6 +81,7 @@ function forward(id: number, child: Child, message: ToChild): void {
   const written = (error?: Error | null): void => send({ id, kind: "written", failed: Boolean(error) });
   if (message.kind === "read") child[message.name]?.resume();
   else if (message.kind === "close-input") child.stdin?.destroy();
+  else if (message.kind === "release-output") child.releaseOutput();
   else if (message.bytes === undefined) child.stdin?.end(written);
   else child.stdin?.write(message.bytes, written);
 }

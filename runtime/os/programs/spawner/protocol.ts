@@ -4,7 +4,7 @@ import type { ExitStatus } from "../../../../sdk/mod.ts";
 import type { ChildRequest } from "../child.ts";
 
 /** An upgrade replaces the files under a running node, so a spawner refuses a node with another value. Raise the number with every change of the messages or arguments. */
-export const PROTOCOL = `3/${process.version}`;
+export const PROTOCOL = `4/${process.version}`;
 
 export type OutputName = "stdout" | "stderr";
 
@@ -13,6 +13,7 @@ export type ToChild =
   /** Answered by `written`. Without bytes, it ends the input. */
   | { readonly kind: "write"; readonly bytes?: Uint8Array }
   | { readonly kind: "close-input" }
+  | { readonly kind: "release-output" }
   /** Asks for the next chunk. */
   | { readonly kind: "read"; readonly name: OutputName };
 

@@ -48,6 +48,10 @@ export class RemoteChild implements Child {
     if (!this.hasExited && !isReused) killGroup(this.pid, signal);
   }
 
+  releaseOutput(): void {
+    this.#send({ kind: "release-output" });
+  }
+
   receive(message: FromChild): void {
     if (message.kind === "written") this.#written(message.failed);
     else if (message.kind === "exited") this.#exit(message.status);

@@ -24,6 +24,7 @@ import {
   withHeldPath,
   withPinnedFile,
 } from "./paths.ts";
+import { WriteSeries } from "./write-series.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
 /** For chown(2). */
@@ -114,12 +115,13 @@ async function writeThroughLink(
 
 async function writeFile(
   grants: PathGrants,
+  allSeries: WriteSeries,
   path: string,
   bytes: Uint8Array,
   options: WriteOptions = {},
 ): Promise<void> {
   const mode = checkMode(options.mode ?? FILE_MODE, path);
-  const write = async (held: HeldPath): Promise<void> => {
+  const writeHeld = async (held: HeldPath): Promise<void> => {
     if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
     if (options.exclusive === true) await fileCall("create", held.file, bytes, mode);
     else if (options.append === true) await appendFile(held, path, bytes, mode);
@@ -127,6 +129,10 @@ async function writeFile(
     else await replaceFile(held, path, bytes, mode);
     if (options.flush === true) await flushFile(held, path);
   };
+  const { series } = options;
+  const write = (held: HeldPath): Promise<void> =>
+    series === undefined ? writeHeld(held) : allSeries.add(series, held, path, () => writeHeld(held));
+
   if (options.preserve === true && options.exclusive !== true) await writeThroughLink(grants, path, write);
   else await withWritablePath(grants, "write", path, true, write);
 }
@@ -201,6 +207,7 @@ async function changeOwner(grants: PathGrants, path: string, { user, group }: Fi
 }
 
 export function grantedFiles(grants: PathGrants): FileReader & Required<FileWriter> {
+  const allSeries = new WriteSeries();
   return {
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),
     async readBytes(path) {
@@ -210,8 +217,8 @@ export function grantedFiles(grants: PathGrants): FileReader & Required<FileWrit
     },
     list: (path) => listDirectory(grants, path),
     stat: (path, options) => statPath(grants, path, options?.followLinks ?? true),
-    writeText: (path, text, options) => writeFile(grants, path, Buffer.from(text), options),
-    writeBytes: (path, bytes, options) => writeFile(grants, path, bytes, options),
+    writeText: (path, text, options) => writeFile(grants, allSeries, path, Buffer.from(text), options),
+    writeBytes: (path, bytes, options) => writeFile(grants, allSeries, path, bytes, options),
     remove: (path) => removeFile(grants, path),
     makeDirectory: (path, options) => makeDirectory(grants, path, options),
     removeDirectory: (path) => removeDirectory(grants, path),

@@ -64,6 +64,24 @@ export const CHILD_PROCESS: Snippets = {
       reported((done) => execFile("echo", ["$((1 + 1))"], { shell: "/bin/sh" }, done)),
       reported((done) => exec("echo {a,b}", { shell: "/bin/bash" }, done)),
     ]),
+  "the default shell is sh": () =>
+    Promise.all(
+      ["echo {a,b} $0", "echo 'a\\nb'", "echo -e a | cat"].map((line) => reported((done) => exec(line, done))),
+    ),
+  "the output of a background process is waited for": () => inAll("(sleep 0.6; echo late) & echo early", () => ({})),
+  "a background process that holds no pipe is not waited for": () =>
+    spawned("sh", ["-c", "sleep 25 >/dev/null & echo a"], { stdio: ["ignore", "pipe", "ignore"] }),
+  "the timeout of exec ends the wait for a background process": () =>
+    reported((done) => exec("sleep 25 &", { timeout: 1_000 }, done)),
+  "a change of process.env reaches a program": async () => {
+    process.env["ADDED"] = "1";
+    try {
+      return await inAll('echo "$ADDED/$HOME"', () => ({}));
+    } finally {
+      delete process.env["ADDED"];
+    }
+  },
+  "removing a variable of the node": unsupported(() => spawn("true", { env: { ...process.env, HOME: undefined } })),
   "another shell": unsupported(() => exec("true", { shell: "/usr/bin/python3" })),
   "spawn exec execFile: uid": unsupported(() => exec("true", { uid: 1 })),
   "spawn exec execFile: gid": unsupported(() => execFile("true", { gid: 1 })),

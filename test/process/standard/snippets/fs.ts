@@ -24,6 +24,15 @@ async function fileWith(world: World, content: string): Promise<string> {
   return `${world.directory}/file`;
 }
 
+/** Runs a script between two writes of a stream. */
+async function writeAround(world: World, script: string): Promise<string> {
+  const stream = fs.createWriteStream(`${world.directory}/file`, { flags: "a" });
+  await new Promise((resolve) => stream.write("a", resolve));
+  await shell(world, script);
+  await finished(stream.end("b"));
+  return await shell(world, "cat file");
+}
+
 const reading = (files: Files): Snippets => ({
   "readFile: encoding flag": async (world) => {
     const file = await fileWith(world, "é");
@@ -223,6 +232,25 @@ export const FS: Snippets = {
       await failureOf(() => finished(fs.createReadStream(file, { signal }))),
       await failureOf(() => finished(fs.createWriteStream(file, { signal }))),
     ];
+  },
+  "a write stream whose file is renamed": unsupported((world) => writeAround(world, "mv file old")),
+  "a write stream whose file is replaced": unsupported((world) => writeAround(world, "mv file old; : >file")),
+  "a write stream whose file another program appends to": (world) => writeAround(world, "printf x >>file"),
+  "a path that goes back from a name": unsupported(({ directory }) => promises.stat(`${directory}/link/../file`)),
+  "a file with a final slash": unsupported(async (world) => promises.unlink(`${await fileWith(world, "")}/`)),
+  "a new name with a final slash": unsupported(async (world) =>
+    promises.rename(await fileWith(world, ""), `${world.directory}/new/`),
+  ),
+  "a final slash asks for a directory": async (world) => {
+    const [file, directory] = [`${await fileWith(world, "")}/`, `${world.directory}/new/`];
+    await promises.mkdir(directory);
+    const outcomes: unknown[] = [];
+    for (const path of [file, directory, `${world.directory}/missing/`]) {
+      outcomes.push(await failureOf(() => promises.stat(path)));
+      outcomes.push(await failureOf(() => promises.chmod(path, 0o700)));
+      outcomes.push(await failureOf(() => promises.rm(path, { recursive: true })));
+    }
+    return [outcomes, await shell(world, "ls")];
   },
   "createReadStream: fd": unsupported(() => fs.createReadStream("", { fd: 0 })),
   "createWriteStream: fd": unsupported(() => fs.createWriteStream("", { fd: 1 })),
