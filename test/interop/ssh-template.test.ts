@@ -45,7 +45,7 @@ async function startSshd(directory: string, hostKey: string) {
   const relay = `stty raw -echo; exec 3<>/dev/tcp/${ADDRESS}/${SHELL_PORT} 4<&0; cat <&4 >&3 & cat <&3; kill $!`;
   const settings = [`ListenAddress ${ADDRESS}`, `HostKey ${hostKey}`, "PidFile none", `ForceCommand ${relay}`];
   writeFileSync(join(directory, "sshd_config"), settings.join("\n"));
-  runSync(["sh", "-ec", "mount -t tmpfs run /run; mkdir /run/sshd"]);
+  runSync(["sh", "-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log; mkdir /run/sshd"]);
 
   const sshd = spawn("/usr/sbin/sshd", ["-D", "-e", "-f", join(directory, "sshd_config")]);
   let log = "";
