@@ -107,10 +107,10 @@ test("ordinary values and the rest of a message stay as they are", () => {
   assert.equal(logged("--password 'kiwi li…\nit's the next line"), "--password '******\nit's the next line");
 });
 
-test("the passwords inside a referenced file are secrets, and its other values are not", async (t) => {
+test("all values of a referenced file are secrets, and so are the passwords inside them", async (t) => {
   const file = fileWith(t, "PORT=5432\nDB_PASSWORD='kiwi lime'\nDSN=mysql://u:plum@h\n");
   const { secrets } = await resolveSecrets({ environment: `secret:file:${file}`, arguments: "--token pear" });
-  assert.equal(redact("5432: kiwi lime, plum, pear", secrets), "5432: ******, ******, ******");
+  assert.equal(redact("5432: kiwi lime, plum, pear", secrets), "******: ******, ******, ******");
 });
 
 test("a quote of a service's output is bounded, and withheld whole whatever it contains", () => {
