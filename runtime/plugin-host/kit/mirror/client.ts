@@ -116,7 +116,10 @@ export class Mirror {
 
     const before = Atomics.load(this.#responses, 0);
     this.#port.postMessage(JSON.stringify(request));
-    Atomics.wait(this.#responses, 0, before, RESPONSE_TIMEOUT_MS);
+
+    // The notification of the previous response can come late. Only a changed count means a response.
+    while (Atomics.wait(this.#responses, 0, before, RESPONSE_TIMEOUT_MS) === "ok");
+
     const message: unknown = receiveMessageOnPort(this.#port)?.message;
     if (typeof message === "string") return JSON.parse(message);
 
