@@ -30,21 +30,33 @@ const DIRECTORY_CALLS = ["scandir", "mkdir", "rmdir"];
 /** They work on no directory. */
 const FILE_CALLS = ["open", "unlink", "rename"];
 
-/** Paths are normalized as text, for the permissions. This finds those to which the kernel may give another meaning. */
-export async function checkSpelling(files: Files, syscall: string, given: PathLike): Promise<void> {
+const refuseSlash = (): void => reportUnsupported("A final slash after a file or link", "Remove the slash.");
+
+async function requireDirectory(files: Files, syscall: string, spelling: string): Promise<void> {
+  const status = await files.stat(toPath(spelling), { followLinks: syscall !== "rm" && syscall !== "lstat" });
+  if (status === undefined || status.type === "directory") return;
+  if (status.type === "symlink") return refuseSlash();
+  throw new AgentError("generic", `${spelling} is not a directory.`, { systemCode: "ENOTDIR" });
+}
+
+/**
+ * Paths are normalized as text, for the permissions. This finds those to which the kernel may give another meaning.
+ * Where it can, it runs the operation on the caller's stack, by which the kit tells a library from the plugin.
+ */
+export function afterSpellingCheck<Result>(
+  files: Files,
+  syscall: string,
+  given: PathLike,
+  operation: () => Promise<Result>,
+): Promise<Result> {
   const spelling = spellingOf(given);
   if (DOTS_AFTER_NAME.test(spelling))
     reportUnsupported("A path with .. or a final . after a name", "Normalize it with path.resolve.");
-  if (!/[^/]\/+$/.test(spelling) || DIRECTORY_CALLS.includes(syscall)) return;
+  if (!/[^/]\/+$/.test(spelling) || DIRECTORY_CALLS.includes(syscall)) return operation();
 
-  const refuse = (): void => reportUnsupported("A final slash after a file or link", "Remove the slash.");
-  if (FILE_CALLS.includes(syscall)) return refuse();
-  if (!currentCall("node:fs").isStrict) return;
-
-  const status = await files.stat(toPath(given), { followLinks: syscall !== "rm" && syscall !== "lstat" });
-  if (status === undefined || status.type === "directory") return;
-  if (status.type === "symlink") return refuse();
-  throw new AgentError("generic", `${spelling} is not a directory.`, { systemCode: "ENOTDIR" });
+  if (FILE_CALLS.includes(syscall)) refuseSlash();
+  else if (currentCall("node:fs").isStrict) return requireDirectory(files, syscall, spelling).then(operation);
+  return operation();
 }
 
 export function codeOf(error: unknown): unknown {
@@ -69,8 +81,7 @@ export async function perform<Result>(
   try {
     if (!isAlwaysMissing(path)) {
       const files = currentCall("node:fs").context.fs;
-      await checkSpelling(files, syscall, given);
-      result = await operation(files, path);
+      result = await afterSpellingCheck(files, syscall, given, () => operation(files, path));
     }
   } catch (error) {
     throw toSystemError(error, { syscall, path, ...details });

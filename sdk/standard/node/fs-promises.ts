@@ -6,7 +6,15 @@ import type { WriteOptions } from "../../mod.ts";
 import { currentCall } from "../call.ts";
 import { abortError, systemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
-import { change, checkSpelling, codeOf, isAlwaysMissing, type PathLike, perform, toPath } from "../files/operation.ts";
+import {
+  afterSpellingCheck,
+  change,
+  codeOf,
+  isAlwaysMissing,
+  type PathLike,
+  perform,
+  toPath,
+} from "../files/operation.ts";
 import { READ_FILE, WRITE_FILE } from "../files/options.ts";
 import { rm, rmdir, unlink } from "../files/removal.ts";
 import { checkOptions, isSupportedByNode, reportUnsupported } from "../options.ts";
@@ -174,7 +182,7 @@ export function rename(from: PathLike, to: PathLike): Promise<void> {
   return change(
     "rename",
     from,
-    (files, absolute) => checkSpelling(files, "rename", to).then(() => files.rename(absolute, toPath(to))),
+    (files, absolute) => afterSpellingCheck(files, "rename", to, () => files.rename(absolute, toPath(to))),
     { dest: `${to}` },
   );
 }
