@@ -82,7 +82,7 @@ test("a program that prints its arguments and its environment shows no password,
     "arguments=--password 'kiwi-3 kiwi-4' --token=abcd&kiwi-5 mysql://u:ab@kiwi-6@h/db",
   ];
   await cluster.systole(node, "resource", "create", "db", "process", ...parameters.flatMap((one) => ["--param", one]));
-  const output = "refused ****** on port 5432: --password ****** --token=****** mysql://******@h/db";
+  const output = "refused ****** on port ******: --password ****** --token=****** mysql://******@h/db";
   await cluster.event("db fails", 0, (event) => event.resource === "db" && event.text.includes(output));
   const client = await connectApi(node.socketPath);
   t.after(() => client.close());

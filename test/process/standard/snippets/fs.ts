@@ -185,7 +185,9 @@ export const FS: Snippets = {
     (await promises.stat("/proc")).dev !== (await promises.stat("/")).dev,
   "Dirent: name parentPath path": async (world) => {
     await fileWith(world, "");
-    return pick((await promises.readdir(world.directory, { withFileTypes: true }))[0], "name", "parentPath", "path");
+    const [entry] = await promises.readdir(world.directory, { withFileTypes: true });
+    // Node.js 24 has dropped `path`, the former name of `parentPath`.
+    return [pick(entry, "name", "parentPath"), entry?.path ?? entry?.parentPath];
   },
 
   "createReadStream: encoding start end highWaterMark flags mode": async (world) => {
