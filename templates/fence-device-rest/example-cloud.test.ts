@@ -6,7 +6,8 @@ import { createFakeWorld, type ScriptedFetch, testFenceDevice } from "systole/sd
 import { createMock, TOKEN } from "./example-cloud.mock.ts";
 import device from "./example-cloud.ts";
 
-const parameters = { url: "https://api.example.net", token: TOKEN };
+// On loopback, because `fetch` is the real one if this file runs without the flags of `npm test`.
+const parameters = { url: "https://127.0.0.1:8443", token: TOKEN };
 
 /** A fake world with the mock. `power` gives the kit the actual state, so it need not trust the device. */
 function provider(names = ["victim-2", "victim", "bystander"]) {
