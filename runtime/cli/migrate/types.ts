@@ -1,0 +1,135 @@
+// The data of a migration from Pacemaker: the survey of the running cluster, the operator's choices, and the conversions in both directions.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { ConfigFile } from "../../protocol/config-schema.ts";
+import type { GivenAddresses } from "../import/members.ts";
+
+const sbdSchema = Type.Object({
+  /** Absent if this machine has no settings file. */
+  file: Type.Optional(Type.String()),
+  isRunning: Type.Boolean(),
+  watchdogDevice: Type.String(),
+  watchdogTimeoutMs: Type.Integer(),
+  disks: Type.Array(Type.String()),
+});
+
+const secretSchema = Type.Object({
+  resource: Type.String(),
+  parameter: Type.String(),
+  /** Why this machine's file cannot be used. */
+  problem: Type.Optional(Type.String()),
+});
+
+const problemSchema = Type.Object({
+  severity: Type.Enum(["error", "warning"]),
+  code: Type.String(),
+  element: Type.String(),
+  id: Type.Optional(Type.String()),
+  path: Type.String(),
+  text: Type.String(),
+});
+
+/** It has no value of an `lrm://` secret, but the CIB may have passwords: store it for root only, and never print it. */
+export const surveySchema = Type.Object({
+  epochMs: Type.Integer(),
+  /** The name of this machine in the cluster. All but the CIB was seen only there. */
+  node: Type.String(),
+  /** With its status, as `cibadmin --query` prints it. */
+  cibXml: Type.String(),
+  corosyncConf: Type.String(),
+  sbd: sbdSchema,
+  secrets: Type.Array(secretSchema),
+  /** What `systole cib verify` finds on this machine: agents, fence agents, units and alert programs. */
+  problems: Type.Array(problemSchema),
+});
+
+export type Survey = Static<typeof surveySchema>;
+export type SbdSettings = Survey["sbd"];
+
+/** What the operator has decided. All but `addresses` and `watchdog` must be the same on every node. */
+export interface Choices {
+  readonly unfenced?: boolean;
+  /** Resources to declare stateless. */
+  readonly stateless?: readonly string[];
+  /** The unfenced mode takes other resources too. */
+  readonly force?: boolean;
+  readonly twoNode?: boolean;
+  /** Has the arbiter's token. */
+  readonly arbiter?: NonNullable<NonNullable<ConfigFile["quorum"]>["arbiter"]>;
+  /** Enables watchdog fencing with this device. */
+  readonly watchdog?: string;
+  /** Corosync stays as the backend. */
+  readonly keepsCorosync?: boolean;
+  readonly addresses?: GivenAddresses;
+}
+
+export interface Finding {
+  /** `blocking`: the migration must not begin. `difference`: the cluster will behave differently. `note`: what is carried over, and how. */
+  readonly severity: "blocking" | "difference" | "note";
+  readonly code: string;
+  /** For people, without secrets. A blocking one says what to do. */
+  readonly text: string;
+}
+
+/** What makes a failover safe. `majority`: fencing is disabled, and a majority takes a lost node to be off. */
+export type FailoverMode = "fence-device" | "watchdog" | "watchdog-disk" | "unfenced" | "majority" | "none";
+
+/** The attributes of a <ticket_state>, without `id`. */
+export interface CarriedTicket {
+  readonly id: string;
+  readonly attributes: Readonly<Record<string, string>>;
+}
+
+/** A transient attribute. */
+export interface CarriedAttribute {
+  readonly node: string;
+  readonly name: string;
+  readonly value: string;
+}
+
+/** What the status section has that no probe finds again. */
+export interface CarriedState {
+  readonly tickets: readonly CarriedTicket[];
+  readonly attributes: readonly CarriedAttribute[];
+}
+
+/** A secret of the cluster, and the parameter whose file Pacemaker reads it from. */
+export interface CarriedSecret {
+  readonly name: string;
+  readonly resource: string;
+  readonly parameter: string;
+}
+
+export interface Conversion extends CarriedState {
+  /** This node's node.json. Undefined only if a finding blocks. */
+  readonly nodeFile: ConfigFile | undefined;
+  /** The configuration to apply: a <cib> without a status, with `maintenance-mode=true`. */
+  readonly cib: Element;
+  /** To be set before `cib` is applied. */
+  readonly secrets: readonly CarriedSecret[];
+  readonly mode: FailoverMode;
+  /** The surveyed cluster had `maintenance-mode=true`. */
+  readonly wasInMaintenance: boolean;
+  readonly findings: readonly Finding[];
+}
+
+export interface BackConversion extends CarriedState {
+  /** The configuration for Pacemaker: a <cib> without a status, with `maintenance-mode=true`. */
+  readonly cib: Element;
+  /** Each node needs their files before Pacemaker starts. */
+  readonly secrets: readonly CarriedSecret[];
+  /** The `ocf:systole` agents that each node has to export, with their state. */
+  readonly agents: readonly string[];
+  readonly wasInMaintenance: boolean;
+  readonly findings: readonly Finding[];
+}
+
+export const blocking = (code: string, text: string): Finding => ({ severity: "blocking", code, text });
+export const difference = (code: string, text: string): Finding => ({ severity: "difference", code, text });
+export const note = (code: string, text: string): Finding => ({ severity: "note", code, text });
+
+export function isBlocking({ severity }: Finding): boolean {
+  return severity === "blocking";
+}
