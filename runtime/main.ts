@@ -461,7 +461,8 @@ async function assemble(
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
-  closers.push(await openServers({ host, recorder, plugins, redactor, network, config, identity, log, audit }, hello));
+  const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
+  closers.push(await openServers({ ...served, replica: clusterSecrets.replica }, hello));
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();

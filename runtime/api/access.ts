@@ -49,6 +49,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "resource-output": "change",
   "web-tokens": "change",
   "secret-set": "change",
+  "secret-get": "change",
   "secret-delete": "change",
   "secret-list": "change",
   "cib-change": "change",
@@ -155,6 +156,7 @@ function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
 const REVEALS: Partial<Record<ApiMethod, string>> = {
   backup: "would show its secrets",
   "resource-output": "would show the output of a service",
+  "secret-get": "would show a secret",
   "secret-list": "would show which secrets the nodes store",
   "web-tokens": "would show the tokens of the web console",
 };

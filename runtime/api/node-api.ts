@@ -31,6 +31,7 @@ import { collectOutput } from "../node/rpc/output.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
+import type { SecretReplica } from "../node/secrets/replica.ts";
 import { changedAt, documentAt, historyOf } from "../node/store/history.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { runInSlices } from "../os/concurrency.ts";
@@ -67,6 +68,7 @@ export interface NodeApiDeps {
   readonly recorder: Pick<Recorder, "record">;
   readonly plugins: PluginHost;
   readonly redactor: Redactor;
+  readonly replica: Pick<SecretReplica, "value">;
   readonly network: NetworkLink;
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];

@@ -6,12 +6,14 @@ import { secretRecords, secretReference, secretUses, setCommand } from "../model
 import { type Place, type Problem, Problems } from "../model/validate/problem.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { type OperationsDeps, SecretOperations } from "../node/secrets/operations.ts";
+import type { SecretReplica } from "../node/secrets/replica.ts";
+import { SystoleError } from "../os/errors.ts";
 import type { SECRET_METHODS } from "../protocol/control/secrets.ts";
 import { operatorEvent } from "./operator-actions.ts";
 import type { ApiHandlers } from "./server.ts";
 
 export function secretHandlers(
-  deps: OperationsDeps & { readonly host: Pick<NodeHost, "emit"> },
+  deps: OperationsDeps & { readonly host: Pick<NodeHost, "emit">; readonly replica: Pick<SecretReplica, "value"> },
   refuseWhenStopping: () => void,
 ): Pick<ApiHandlers, keyof typeof SECRET_METHODS> {
   const operations = new SecretOperations(deps);
@@ -23,6 +25,17 @@ export function secretHandlers(
       const result = await operations.set({ ...request, who });
       deps.host.emit(operatorEvent(`${who} has set the secret ${request.name}`));
       return result;
+    },
+    "secret-get": async ({ name, who }, { user }) => {
+      if (!secretRecords(deps.host.cib).has(name)) throw new SystoleError("not-found", `There is no secret ${name}.`);
+      const value = await deps.replica.value(name);
+      if (value === undefined) {
+        const text = `This node lacks the value of the secret ${name}, and no member has sent it. Run "${setCommand(name)}".`;
+        throw new SystoleError("not-found", text);
+      }
+
+      deps.host.emit(operatorEvent(`${recordedWho(who, user)} has read the secret ${name}`));
+      return { value };
     },
     "secret-delete": async (request, { user }) => {
       refuseWhenStopping();

@@ -93,6 +93,7 @@ async function assertNoLeak(cluster: Cluster, node: ClusterNode, printed: readon
   await client.call("look-only", {});
   responses.push(await readAll());
   await assert.rejects(client.call("secret-list", {}), { code: "not-allowed" });
+  await assert.rejects(client.call("secret-get", { who: "test", name: "any" }), { code: "not-allowed" });
   client.close();
   assert.deepEqual(valuesIn(JSON.stringify([responses, printed])), []);
 

@@ -1,4 +1,4 @@
-// Sets, lists and deletes the cluster's secrets.
+// Sets, reads, lists and deletes the cluster's secrets.
 
 import { isValidSecretName, MAX_SECRET_BYTES } from "../../model/records/cluster-secrets.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -30,6 +30,13 @@ export async function setSecret(session: Session, name: string, value: string): 
   if (problem !== undefined) throw new SystoleError("bad-value", `The value ${problem}. Nothing was changed.`);
 
   return await session.call("secret-set", { who: session.who, name, value }, { timeoutMs: SECRET_TIMEOUT_MS });
+}
+
+/** The cluster records an event with the reader's name. @throws SystoleError `not-found`, `not-allowed` */
+export async function getSecret(session: Session, name: string): Promise<string> {
+  checkSecretName(name);
+  const { value } = await session.call("secret-get", { who: session.who, name }, { timeoutMs: SECRET_TIMEOUT_MS });
+  return value;
 }
 
 /** `force` deletes it although the configuration refers to it. `confirmed` lists the nodes that have erased the value. */

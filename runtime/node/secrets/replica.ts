@@ -83,16 +83,19 @@ export class SecretReplica {
     return this.#current(name) !== undefined;
   }
 
-  /** Needs no quorum, and asks the members only for a value that is missing. */
-  async read(name: string, owner: string): Promise<SecretLookup> {
-    const { host, onMiss } = this.#deps;
-    const record = secretRecords(host.cib).get(name);
+  /** The current value. Needs no quorum, and asks the members only if it is missing. */
+  async value(name: string): Promise<string | undefined> {
+    const record = secretRecords(this.#deps.host.cib).get(name);
     if (record !== undefined && !this.has(name)) await this.#fetch([record.revision]);
+    return this.#current(name);
+  }
 
-    const secret = this.#current(name);
+  /** The value for a call of the resource, device or alert `owner`. */
+  async read(name: string, owner: string): Promise<SecretLookup> {
+    const secret = await this.value(name);
     if (secret !== undefined) return { secret };
 
-    onMiss(name, owner);
+    this.#deps.onMiss(name, owner);
     const problem = `${this.#describeMissing(name)} Run "${setCommand(name)}".`;
     return { problem, ...given({ former: this.#former(name, owner) }) };
   }

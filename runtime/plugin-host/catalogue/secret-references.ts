@@ -18,7 +18,7 @@ const MAX_SECRET_BYTES = 65_536;
 /** A secret on a share that hangs counts as missing after this. Far less than the usual timeout of a stop, which must still happen. */
 const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
-const PACEMAKER_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
+export const PACEMAKER_SECRETS_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
 const ONLY_IN_CLUSTER = "is available only to the resources, fence devices and alerts that a node runs. Use a file.";
 
 export type SecretLookup =
@@ -46,7 +46,7 @@ export async function resolveSecrets<Value>(
   readSecret?: ReadSecret,
 ): Promise<ResolvedParameters<Value>> {
   return await resolveWith(given, async (name, value) => {
-    const found = await lookUp(value, name, owner, { readSecret, pacemakerDirectory: PACEMAKER_DIRECTORY });
+    const found = await lookUp(value, name, owner, { readSecret, pacemakerDirectory: PACEMAKER_SECRETS_DIRECTORY });
     if (found === undefined || "secret" in found) return found;
     if (found.former !== undefined) return { secret: found.former };
     if (who !== undefined) throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
@@ -60,7 +60,7 @@ export class ResourceSecrets {
   /** By resource, then by parameter and reference: the last value, and the one before it, which the service may still print. */
   readonly #values = new Map<string, Map<string, readonly string[]>>();
 
-  constructor(readSecret?: ReadSecret, pacemakerDirectory = PACEMAKER_DIRECTORY) {
+  constructor(readSecret?: ReadSecret, pacemakerDirectory = PACEMAKER_SECRETS_DIRECTORY) {
     this.#sources = { readSecret, pacemakerDirectory };
   }
 
@@ -148,7 +148,7 @@ async function lookUp(
 ): Promise<SecretLookup | undefined> {
   const secret = referencedSecret(value);
   if (secret !== undefined) return (await readSecret?.(secret, owner)) ?? { problem: `${value} ${ONLY_IN_CLUSTER}` };
-  if (value === PACEMAKER_SECRET) return await fromPath(join(pacemakerDirectory, baseId(owner), name), fromPacemaker);
+  if (value === PACEMAKER_SECRET) return await readPacemakerFile(join(pacemakerDirectory, baseId(owner), name));
 
   const [all, kind, where = ""] = REFERENCE.exec(value) ?? [];
   if (all === undefined) return undefined;
@@ -165,6 +165,10 @@ async function fromPath(path: string, read: (path: string) => Promise<SecretLook
     if (systemCode(error) === "") return { problem: `the file system of ${path} does not respond. Check its server.` };
     return { problem: `${path} cannot be read (${systemCode(error)}). Put it on every node, for the user of Systole.` };
   }
+}
+
+export function readPacemakerFile(path: string): Promise<SecretLookup> {
+  return fromPath(path, fromPacemaker);
 }
 
 async function fromPacemaker(path: string): Promise<SecretLookup> {

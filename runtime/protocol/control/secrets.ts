@@ -1,4 +1,4 @@
-// Control API methods for the cluster's secrets. None of them returns a value.
+// Control API methods for the cluster's secrets. Only `secret-get` returns a value.
 
 import * as Type from "typebox";
 import { text } from "../peer/kernel.ts";
@@ -29,6 +29,11 @@ export const SECRET_METHODS = {
   "secret-set": {
     params: Type.Object({ who: text, name: secretNameSchema, value: secretValueSchema }, closed),
     result: confirmationsSchema,
+  },
+  /** Reads this node's copy of the current value. Fails with `not-found` if the secret is not set, or if no member has its value. */
+  "secret-get": {
+    params: Type.Object({ who: text, name: secretNameSchema }, closed),
+    result: Type.Object({ value: secretValueSchema }, closed),
   },
   /** Deletes a secret. Without `force`, fails with `needed` while the configuration refers to it. `confirmed` lists the nodes that have erased the value. */
   "secret-delete": {

@@ -63,6 +63,7 @@ const handlers: ApiHandlers = {
   "start-override": () => ({ accepted: true }),
   invite: () => ({ token: "", untilEpochMs: 0 }),
   "secret-set": () => ({ confirmed: [], unconfirmed: [] }),
+  "secret-get": () => ({ value: "x" }),
   "secret-delete": () => ({ confirmed: [], unconfirmed: [] }),
   "secret-list": () => ({ secrets: [], hasQuorum: true }),
   "member-list": () => ({ nodes: [] }),

@@ -345,6 +345,7 @@ export class FakeNode {
       },
       invite: () => ({ token: "", untilEpochMs: 0 }),
       "secret-set": () => ({ confirmed: [], unconfirmed: [] }),
+      "secret-get": () => ({ value: "x" }),
       "secret-delete": () => ({ confirmed: [], unconfirmed: [] }),
       "secret-list": () => ({ secrets: [], hasQuorum: true }),
       "member-list": () => ({ nodes: [] }),
