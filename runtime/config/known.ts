@@ -529,6 +529,7 @@ export type MetaName =
   | "remote-port"
   | "requires"
   | "resource-stickiness"
+  | "stateless"
   | "target-role";
 
 /** Properties of the cluster. */
@@ -593,4 +594,5 @@ export type PropertyName =
   | "stop-removed-actions"
   | "stop-removed-resources"
   | "symmetric-cluster"
+  | "systole-unfenced"
   | "transition-delay";

@@ -100,6 +100,10 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
     "Services may run on every node. With false, only where a constraint prefers them.",
     "true",
   ),
+  "systole-unfenced": option(
+    "The unfenced mode (systole cluster unfenced). With force, it also takes resources that are not stateless.",
+    "false",
+  ),
   "transition-delay": IGNORED,
 };
 
@@ -143,6 +147,9 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
     "When it may start: nothing, quorum, fencing or unfencing. Without this, fencing if that is enabled.",
   ),
   "resource-stickiness": option("The score for staying on its current node.", "0"),
+  stateless: option(
+    "It may run on several nodes at once without harm, so the unfenced mode takes it. Without this, its agent decides.",
+  ),
   "target-role": option(
     "The desired role: Started, Stopped, Unpromoted or Promoted (systole resource start, stop).",
     "Started",

@@ -28,6 +28,11 @@ const INSTANCES: ValueKind = {
   accepts: (value) => INTEGER.accepts(value) && Number(value) <= CIB_LIMITS.cloneInstances,
 };
 
+const UNFENCED_MODE: ValueKind = {
+  wanted: "true, false or force",
+  accepts: (value) => LOOSE_BOOLEAN.accepts(value) || value.toLowerCase() === "force",
+};
+
 /** Cluster properties; see option-descriptions.ts for their meanings. */
 const PROPERTIES = {
   "batch-limit": INTEGER,
@@ -90,6 +95,7 @@ const PROPERTIES = {
   "stop-removed-actions": LOOSE_BOOLEAN,
   "stop-removed-resources": LOOSE_BOOLEAN,
   "symmetric-cluster": LOOSE_BOOLEAN,
+  "systole-unfenced": UNFENCED_MODE,
   "transition-delay": DURATION,
 } satisfies Readonly<Record<string, ValueKind>>;
 
@@ -126,6 +132,7 @@ const RESOURCE_OPTIONS = {
   "remote-port": INTEGER,
   requires: anyCase(oneOf("nothing", "quorum", "fencing", "unfencing")),
   "resource-stickiness": OPTION_SCORE,
+  stateless: LOOSE_BOOLEAN,
   "target-role": ANY_ROLE,
 } satisfies Readonly<Record<string, ValueKind>>;
 

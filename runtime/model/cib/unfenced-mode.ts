@@ -1,0 +1,26 @@
+// The cluster property of the unfenced mode. model/unfenced.ts has its conditions and its edits.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { isTrue, sameText } from "../values/text.ts";
+import { literalValue } from "./attribute-sets.ts";
+
+export const UNFENCED = "systole-unfenced";
+/** The value of the property with which the mode takes any resource. */
+export const FORCE = "force";
+
+export type UnfencedMode = "off" | "on" | "forced";
+
+/** Of a <configuration>. Read without rules: all nodes must count votes alike, whatever their clocks say. */
+export function unfencedModeIn(configuration: Element | undefined): UnfencedMode {
+  const value = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", UNFENCED);
+  if (value !== undefined && sameText(value, FORCE)) return "forced";
+  return isTrue(value) ? "on" : "off";
+}
+
+export function unfencedMode(cib: Element): UnfencedMode {
+  return unfencedModeIn(childNamed(cib, "configuration"));
+}
+
+export function isUnfenced(cib: Element): boolean {
+  return unfencedMode(cib) !== "off";
+}

@@ -1,0 +1,104 @@
+// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in docs/internals/unfenced.md.
+
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { configurationAt } from "./cib/configuration.ts";
+import { lastWritten } from "./cib/moment.ts";
+import { propertiesOf, propertyNames } from "./cib/properties.ts";
+import {
+  agentOf,
+  type ConfiguredResource,
+  fenceDevicesOf,
+  isDisabled,
+  isResource,
+  primitivesOf,
+  readResource,
+} from "./cib/resources.ts";
+import { constraintsOf } from "./cib/sections.ts";
+import { FORCE, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
+import { propertiesEdits } from "./edits/cluster.ts";
+import { type EditResult, plan, withCautions } from "./edits/plan.ts";
+import { isTrue, parseBoolean } from "./values/text.ts";
+
+export { isUnfenced, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
+
+export const STATELESS = "stateless";
+
+/** Agents whose services keep no data, so that two instances damage nothing. */
+const STATELESS_AGENTS: ReadonlySet<string> = new Set([
+  ...["dummy", "haproxy", "http-check", "ip-address", "nginx", "ping"].map((type) => `ocf:systole:${type}`),
+  ...["Dummy", "IPaddr", "IPaddr2", "IPsrcaddr", "IPv6addr", "MailTo", "Route", "SendArp", "ethmonitor", "nginx"].map(
+    (type) => `ocf:heartbeat:${type}`,
+  ),
+  ...["Dummy", "ping"].map((type) => `ocf:pacemaker:${type}`),
+  ...["lsb", "service", "systemd"].flatMap((kind) => [`${kind}:haproxy`, `${kind}:nginx`]),
+]);
+
+function isStateless(primitive: ConfiguredResource): boolean {
+  if (primitive.config.attributes["class"] === "stonith") return true;
+  return parseBoolean(primitive.meta.get(STATELESS)) ?? STATELESS_AGENTS.has(agentOf(primitive));
+}
+
+/** The ids of the primitives that are stateless neither by their meta attribute, which is inherited, nor by their agent. */
+export function statefulResources(cib: Element): string[] {
+  const configuration = configurationAt(cib, lastWritten(cib));
+  return (childNamed(configuration.element, "resources")?.children ?? [])
+    .filter(isResource)
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .filter((primitive) => !isStateless(primitive))
+    .map(({ id }) => id);
+}
+
+/** What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the mode. */
+export function unfencedObstacle(cib: Element): string | undefined {
+  const mode = unfencedMode(cib);
+  if (mode === "off") return undefined;
+
+  const { values } = propertiesOf(cib, lastWritten(cib));
+  const fencing = propertyNames("stonith-enabled").find((name) => values.has(name));
+  if (fencing !== undefined && isTrue(values.get(fencing)))
+    return `${fencing} is true, but the cluster is in the unfenced mode, which fences no node. To get fencing: systole cluster unfenced off`;
+
+  const ticket = constraintsOf(cib).find(({ name }) => name === "rsc_ticket")?.attributes["id"];
+  if (ticket !== undefined)
+    return `The constraint "${ticket}" needs a ticket, and the unfenced mode cannot revoke one on a node that is cut off. Delete the constraint, or use fencing.`;
+
+  const stateful = mode === "forced" ? [] : statefulResources(cib);
+  if (stateful.length === 0) return undefined;
+  return `${formatStateful(stateful)} If that does no harm, set the meta attribute ${STATELESS}=true. Otherwise use fencing, or accept the risk: systole cluster unfenced on --force`;
+}
+
+export function formatStateful(ids: readonly string[]): string {
+  const [verb, subject] = ids.length === 1 ? ["is", "it"] : ["are", "each"];
+  return `${ids.join(", ")} ${verb} not declared stateless, and in the unfenced mode ${subject} can run on several nodes at once, which destroys shared or replicated data.`;
+}
+
+/** Switches the mode. The coordinator checks the result (`unfencedObstacle`). `force`: it takes any resource, also later. */
+export function unfencedEdits(cib: Element, wanted: boolean, { force = false } = {}): EditResult {
+  return wanted ? onEdits(cib, force) : offEdits(cib);
+}
+
+function onEdits(cib: Element, force: boolean): EditResult {
+  const edited = propertiesEdits(cib, { [UNFENCED]: force ? FORCE : "true", "stonith-enabled": "false" });
+  if ("refused" in edited) return edited;
+
+  const summary =
+    edited.edits.length === 0
+      ? "The cluster is already in the unfenced mode."
+      : "The cluster is now in the unfenced mode: a node that is alone runs all services, and so does each side of a partition.";
+  const stateful = force ? statefulResources(cib) : [];
+  return withCautions(plan(edited.edits, summary), stateful.length === 0 ? [] : [formatStateful(stateful)]);
+}
+
+function offEdits(cib: Element): EditResult {
+  if (unfencedMode(cib) === "off") return plan([], "The cluster is not in the unfenced mode.");
+
+  // Without a device, enabled fencing would let nothing start.
+  const hasDevice = fenceDevicesOf(configurationAt(cib, lastWritten(cib))).some((device) => !isDisabled(device));
+  const edited = propertiesEdits(cib, { [UNFENCED]: "", "stonith-enabled": `${hasDevice}` });
+  if ("refused" in edited) return edited;
+
+  if (hasDevice) return plan(edited.edits, "The unfenced mode is off, and fencing is enabled.");
+  return withCautions(plan(edited.edits, "The unfenced mode is off."), [
+    "Fencing stays disabled, because there is no fence device. Only a majority of the nodes takes over services, so one of two does not.",
+  ]);
+}
