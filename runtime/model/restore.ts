@@ -10,6 +10,7 @@ import { isSameList, type NodeList } from "./node-list.ts";
 import { keepDrbdFences } from "./records/drbd-fences.ts";
 import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
 import {
+  ACTIVATION,
   isEmptyCluster,
   keepSafetyState,
   type SafetyRecord,
@@ -32,7 +33,9 @@ export function restoredSnapshot(
   // Among restored nodes, the one with the newest store must win: a fenced node does not know its own cut-off record.
   const { adoptedPrimary, promisedPrimary } = present.position;
   const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
-  return withChange(ranked, keepDrbdFences(keepSafetyState(backup.cib, present.cib).cib, present.cib).cib);
+  // The settings are the backup's, so they are as active as they were then.
+  const kept = keepSafetyState(backup.cib, present.cib, ({ kind }) => kind === ACTIVATION).cib;
+  return withChange(ranked, keepDrbdFences(kept, present.cib).cib);
 }
 
 /** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and on tokens. */

@@ -86,7 +86,8 @@ export function* statusSteps(
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
   const { nodes, histories } = markUncleanNodes(left, read, fencing);
   const coordinator = coordinatorName(cib, quorumState, nodes);
-  const { devices } = configured;
+  // The watchdogs are the device of a cluster that has only the property.
+  const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
   const tree = yield* resourceTree(configured.tree, withReports(withUncleanMarks(histories, statuses), nodes));

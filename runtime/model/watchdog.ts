@@ -7,7 +7,7 @@ import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts"
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
-import { configSection, configuredNode } from "./cib/sections.ts";
+import { configSection, configuredNode, configuredNodes } from "./cib/sections.ts";
 import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
 import { sameText } from "./values/text.ts";
 
@@ -15,6 +15,8 @@ import { sameText } from "./values/text.ts";
 export const WATCHDOG = "systole:watchdog";
 /** The device id if only the property is set, as in Pacemaker. */
 export const IMPLICIT_WATCHDOG = "watchdog";
+/** Pacemaker's agent that only names the nodes which the property applies to. */
+export const PACEMAKER_WATCHDOG = "fence_watchdog";
 const DEFAULT_MS = 15_000;
 
 /** With these, a node without quorum stops its services by itself. */
@@ -22,6 +24,8 @@ const STOPPING_POLICIES = ["stop", "fence"];
 
 export interface WatchdogUse {
   readonly totalMs: number;
+  /** The property is negative: a node with a slow watchdog promises a longer time than `totalMs`. */
+  readonly isDerived: boolean;
   /** The shared SBD disk, if any. */
   readonly disk?: string;
   /** Why this configuration cannot use watchdogs. */
@@ -40,13 +44,15 @@ export function watchdogUse(cib: Element, moment: Moment = lastWritten(cib)): Wa
 }
 
 const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined => {
-  const { fencingEnabled, watchdogTimeoutMs, noQuorumPolicy } = propertiesIn(configuration);
+  const { fencingEnabled, watchdogTimeoutMs, watchdogsFence, noQuorumPolicy } = propertiesIn(configuration);
   const device = fenceDevicesOf(configuration).find(
     (one) => one.config.attributes["type"] === WATCHDOG && !isDisabled(one),
   );
-  if (!fencingEnabled || (device === undefined && watchdogTimeoutMs === 0)) return undefined;
+  if (!fencingEnabled || (device === undefined && watchdogTimeoutMs === 0 && !watchdogsFence)) return undefined;
+
   const disk = device && readParameters(device, configuration.input).get("disk");
-  const use = { totalMs: watchdogTimeoutMs > 0 ? watchdogTimeoutMs : DEFAULT_MS, ...given({ disk }) };
+  const isDerived = watchdogsFence && watchdogTimeoutMs === 0;
+  const use = { totalMs: watchdogTimeoutMs > 0 ? watchdogTimeoutMs : DEFAULT_MS, isDerived, ...given({ disk }) };
   if (STOPPING_POLICIES.includes(noQuorumPolicy)) return use;
   const cause = `Watchdogs fence nobody while no-quorum-policy is ${noQuorumPolicy}, because services then run on without quorum.`;
   return { ...use, objection: { cause, fix: "Set it to stop." } };
@@ -70,6 +76,12 @@ export function promiseByName(cib: Element, name: string): WatchdogPromise | und
   const nodes = configSection(cib, "nodes");
   const node = childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name));
   return node && promiseOfNode(cib, node.attributes["id"] ?? "");
+}
+
+/** The time after which every lost node counts as fenced. */
+export function longestWaitMs(cib: Element, { totalMs, isDerived }: WatchdogUse): number {
+  const nodes = isDerived ? configuredNodes(cib) : [];
+  return Math.max(totalMs, ...nodes.map(({ attributes: { id = "" } }) => promiseOfNode(cib, id)?.totalMs ?? 0));
 }
 
 export function isSamePromise(one: WatchdogPromise | undefined, other: WatchdogPromise | undefined): boolean {

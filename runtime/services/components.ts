@@ -21,7 +21,7 @@ import { raceDelays } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { secretsTooNew } from "./older-members.ts";
+import { secretsTooNew, settingTooNew } from "./older-members.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
@@ -124,7 +124,9 @@ export class Components {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
     const next = isOwn
       ? change.next
-      : (secretsTooNew(change, this.kernel.standing) ?? guardChange(this.config, change));
+      : (secretsTooNew(change, this.kernel.standing) ??
+        settingTooNew(change, this.kernel.standing) ??
+        guardChange(this.config, change));
     return "code" in next ? next : this.tickets.admit({ ...change, next }, this.nowMs);
   }
 

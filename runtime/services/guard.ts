@@ -11,6 +11,7 @@ import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { withActivations } from "../model/records/activation.ts";
 import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
@@ -64,7 +65,7 @@ function guardConfiguration(
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
-  return keepSafetyState(wanted, previous, mayChange).cib;
+  return withActivations(previous, keepSafetyState(wanted, previous, mayChange).cib);
 }
 
 /** Up to feature level 4, `cib undo` sends only a whole configuration. Nothing but its reason distinguishes it from `cib apply`. */

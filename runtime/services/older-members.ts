@@ -4,11 +4,15 @@ import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { LEVEL_5_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
+import { activatedSettings, withActivations } from "../model/records/activation.ts";
 import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
 import type { Operation } from "./messages.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
 const SHARED_LIMITS_FEATURE_LEVEL = 6;
+
+/** First feature level that obeys the settings of model/records/activation.ts. */
+const ACTIVATION_FEATURE_LEVEL = 6;
 
 const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 
@@ -52,6 +56,19 @@ export function secretsTooNew(
   return { code: "node-too-old", text };
 }
 
+/** Refuses a setting that a member would ignore as coordinator. One that is stored already stays dormant. */
+export function settingTooNew(
+  { previous, next }: { readonly previous: Element; readonly next: Element },
+  standing: QuorumState | undefined,
+): ConfigurationProblem | undefined {
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < ACTIVATION_FEATURE_LEVEL) === true;
+  const [added] = hasOlder ? activatedSettings(previous, withActivations(previous, next)) : [];
+  if (added === undefined) return undefined;
+
+  const text = `A member runs an older release, which ignores ${added.name}=${added.value}. Upgrade all nodes first.`;
+  return { code: "node-too-old", text };
+}
+
 /** An older coordinator accepts more than it can dispatch, so the node that receives a change applies those checks in its place. */
 export function refusalForOlderCoordinator(
   { edits }: ChangeRequest,
@@ -66,6 +83,7 @@ export function refusalForOlderCoordinator(
 
   const problem =
     secretsTooNew({ previous: cib, next: edited.cib }, standing) ??
+    settingTooNew({ previous: cib, next: edited.cib }, standing) ??
     validate(edited.cib, cib).find(({ code }) => SIZE_CODES.has(code));
   return problem && { outcome: "refused", code: problem.code, reason: problem.text };
 }

@@ -8,6 +8,7 @@ import { given } from "../../kernel/objects.ts";
 import { aboveMeasuredSize } from "../../model/capacity.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
+import { withActivations } from "../../model/records/activation.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -82,7 +83,8 @@ export class Change {
     const checked = (await check?.(cib, edited.cib)) ?? [];
     const removals = checkRemovals(cib, edited.cib, forceRemoval);
     const size = aboveMeasuredSize(edited.cib, cib);
-    return { ...draft, after: edited.cib, warnings: [...warnings, ...checked, ...removals, ...(size ? [size] : [])] };
+    const after = withActivations(cib, edited.cib);
+    return { ...draft, after, warnings: [...warnings, ...checked, ...removals, ...(size ? [size] : [])] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

@@ -2,7 +2,8 @@
 // Source of names and defaults: Pacemaker Explained, "Cluster Options"; names of before 3.0 are understood.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
+import { dormantSettings, type LateSetting } from "../records/activation.ts";
+import { isNegative, parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { type HealthColors, INFINITY, leadingInteger, parseScore } from "../values/score.ts";
 import { parseBoolean } from "../values/text.ts";
@@ -43,8 +44,10 @@ export interface Properties {
   readonly clusterName: string | undefined;
   /** Set by Pacemaker itself where SBD runs. */
   readonly haveWatchdog: boolean;
-  /** After this time a lost node counts as reset by its watchdog; 0 when it is not set. */
+  /** After this time a lost node counts as reset by its watchdog; 0 when it is not set or negative. */
   readonly watchdogTimeoutMs: number;
+  /** The watchdogs are a fence method without a device. Without `watchdogTimeoutMs`, each node derives the time from its watchdog. */
+  readonly watchdogsFence: boolean;
   readonly fenceReaction: "stop" | "panic";
   /** 0: never. */
   readonly recheckIntervalMs: number;
@@ -63,8 +66,11 @@ const ALIASES: readonly (readonly string[])[] = [
   ["fencing-max-attempts", "stonith-max-attempts"],
   ["fencing-reaction", "fence-reaction"],
   ["stop-removed-resources", "stop-orphan-resources"],
-  ["cancel-removed-actions", "stop-orphan-actions"],
+  ["cancel-removed-actions", "stop-orphan-actions", "stop-removed-actions"],
 ];
+
+const HEALTH_STRATEGIES = ["none", "migrate-on-red", "only-green", "progressive", "custom"];
+const WATCHDOG_TIMEOUT = "fencing-watchdog-timeout";
 
 const NAMES = new Map(ALIASES.flatMap((names) => names.map((name) => [name, names] as const)));
 
@@ -75,13 +81,17 @@ export function propertyNames(name: string): readonly string[] {
 
 class Reader {
   readonly values: ReadonlyMap<string, string>;
+  readonly #dormant: readonly LateSetting[];
 
-  constructor(values: ReadonlyMap<string, string>) {
+  constructor(values: ReadonlyMap<string, string>, dormant: readonly LateSetting[] = []) {
     this.values = values;
+    this.#dormant = dormant;
   }
 
   text(name: string): string | undefined {
-    return this.values.get(NAMES.get(name)?.find((alias) => this.values.has(alias)) ?? name);
+    const written = NAMES.get(name)?.find((alias) => this.values.has(alias)) ?? name;
+    const value = this.values.get(written);
+    return this.#dormant.some((setting) => setting.name === written && setting.value === value) ? undefined : value;
   }
 
   flag(name: string, fallback: boolean): boolean {
@@ -106,7 +116,7 @@ class Reader {
   }
 
   choice(name: string, allowed: readonly string[], fallback: string): string {
-    const value = this.text(name);
+    const value = this.text(name)?.toLowerCase();
     return value !== undefined && allowed.includes(value) ? value : fallback;
   }
 }
@@ -117,17 +127,18 @@ export function propertiesOf(cib: Element, moment: Moment): Properties {
 
 export const propertiesIn = cachedPerConfiguration(({ element, input }) => readProperties(element, input));
 
-/** Reads the properties of an upgraded <configuration>; what is absent or not valid has its default. */
+/** Reads the properties of an upgraded <configuration>; what is absent, dormant or not valid has its default. */
 export function readProperties(configuration: Element | undefined, input: RuleInput): Properties {
-  const reader = new Reader(valuesOf(childNamed(configuration, "crm_config"), "cluster_property_set", input));
+  const values = valuesOf(childNamed(configuration, "crm_config"), "cluster_property_set", input);
+  const reader = new Reader(values, configuration && dormantSettings(configuration));
   const fencingEnabled = reader.flag("fencing-enabled", true);
   const shutdownLock = reader.flag("shutdown-lock", false);
-  const healthStrategy = healthStrategyOf(reader);
+  const healthStrategy = reader.choice("node-health-strategy", HEALTH_STRATEGIES, "none");
   return {
-    values: reader.values,
+    values,
     startupProbes: reader.flag("enable-startup-probes", true),
     fencingEnabled,
-    fencingAction: reader.choice("fencing-action", ["reboot", "off"], "reboot"),
+    fencingAction: /^(power)?off$/i.test(reader.text("fencing-action") ?? "") ? "off" : "reboot",
     fencingTimeout: reader.duration("fencing-timeout", "60s"),
     concurrentFencing: reader.flag("concurrent-fencing", true),
     priorityFencingMs: reader.milliseconds("priority-fencing-delay", 0),
@@ -152,7 +163,9 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     migrationLimit: reader.integer("migration-limit", "-1"),
     clusterName: reader.text("cluster-name"),
     haveWatchdog: reader.flag("have-watchdog", false),
-    watchdogTimeoutMs: reader.milliseconds("fencing-watchdog-timeout", 0),
+    // Earlier releases armed the watchdogs for it, so that goes on while it is dormant.
+    watchdogTimeoutMs: new Reader(values).milliseconds(WATCHDOG_TIMEOUT, 0),
+    watchdogsFence: reader.milliseconds(WATCHDOG_TIMEOUT, 0) > 0 || isNegative(reader.text(WATCHDOG_TIMEOUT)),
     fenceReaction: reader.text("fencing-reaction")?.toLowerCase() === "panic" ? "panic" : "stop",
     recheckIntervalMs: reader.milliseconds("cluster-recheck-interval", 15 * 60_000),
     deadtimeMs: reader.milliseconds("dc-deadtime", 20_000),
@@ -174,12 +187,6 @@ function noQuorumPolicyOf(reader: Reader, fencingEnabled: boolean): NoQuorumPoli
     default:
       return "stop";
   }
-}
-
-function healthStrategyOf(reader: Reader): string {
-  const strategies = ["none", "migrate-on-red", "only-green", "progressive", "custom"];
-  const value = (reader.text("node-health-strategy") ?? "none").toLowerCase();
-  return strategies.includes(value) ? value : "none";
 }
 
 function healthColors(reader: Reader, strategy: string): HealthColors {

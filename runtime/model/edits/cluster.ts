@@ -6,6 +6,7 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
 import { CRM_CONFIG, configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
+import { activationEdit, dormantSetting } from "../records/activation.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import { INTEGER } from "../validate/values.ts";
 import { isTrue } from "../values/text.ts";
@@ -172,5 +173,11 @@ export function propertyEdits(cib: Element, name: string, value: string | undefi
   const refused = refusedOption(CLUSTER_PROPERTIES, "property", [name, value], anyName);
   if (refused !== undefined) return refused;
   const edits = names.flatMap((alias) => setOption(cib, optionTarget, alias, value));
+
+  const [dormant] = names.flatMap((alias) => dormantSetting(cib, alias, value) ?? []);
+  if (dormant !== undefined) {
+    const summary = `The property ${name} is "${value}", and is now active: ${dormant.effect}.`;
+    return plan([...edits, activationEdit(dormant.name)], summary, notes);
+  }
   return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

@@ -8,6 +8,7 @@ import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configSection, configuredNodes } from "../cib/sections.ts";
 import { hasServices } from "../watchdog.ts";
+import { ACTIVATION_PREFIX } from "./activation.ts";
 import { NOTES } from "./cluster-stop.ts";
 import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
 import { LOCK_PREFIX } from "./plugin-lock.ts";
@@ -45,6 +46,9 @@ export const CLUSTER_SECRET: SafetyKind = {
   instead: 'Use "systole secret set" or "systole secret delete".',
 };
 
+/** A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts). */
+export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, fromBackup: true };
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -69,6 +73,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   WEB_TOKEN,
   WEB_REVOCATION,
   CLUSTER_SECRET,
+  ACTIVATION,
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },

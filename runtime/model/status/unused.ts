@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { valuesOf } from "../cib/attribute-sets.ts";
 import { cachedPerConfiguration } from "../cib/configuration.ts";
 import { commandLine } from "../command-line.ts";
+import { dormantSettings } from "../records/activation.ts";
 import { isTrue } from "../values/text.ts";
 
 /** The others without effect are records of Pacemaker, or tune parts of it that do not exist here. Nobody relies on them. */
@@ -18,7 +19,10 @@ const IGNORED_PROPERTIES = [
 
 export const unusedSettings = cachedPerConfiguration(({ element, input }): readonly string[] => {
   const properties = valuesOf(childNamed(element, "crm_config"), "cluster_property_set", input);
-  const texts: string[] = [];
+  const texts = dormantSettings(element).map(
+    ({ name, value, effect }) =>
+      `The property ${name}=${value} is not active, because an earlier release stored it and ignored it. Once it is active, ${effect}. Activate it with "${commandLine("property", "set", name, value)}".`,
+  );
 
   if (isTrue(properties.get("enable-acl")) || (childNamed(element, "acls")?.children.length ?? 0) > 0) {
     texts.push(

@@ -30,6 +30,10 @@ export function parseMilliseconds(text: string): number | undefined {
   return factor === undefined ? undefined : Math.trunc(amount * factor);
 }
 
+export function isNegative(duration: string | undefined): boolean {
+  return (parseMilliseconds(duration ?? "") ?? 0) < 0;
+}
+
 /** An ISO 8601 duration, whose parts are added by calendar arithmetic. */
 export interface CalendarDuration {
   readonly years: number;

@@ -6,6 +6,7 @@ import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../model/fence-a
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { foundNamed } from "../../model/validate/structure.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
 import { formatSharedPlug } from "../../services/fence-coverage.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../services/fencer/devices.ts";
 import { type FenceAgent, fenceAgentRefusal } from "../classes/installed-fence-agents.ts";
@@ -31,10 +32,12 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
     const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
     if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
     devices ??= new Map(readDevices(cib).map((device) => [device.id, device]));
+    const device = devices.get(found.element.attributes["id"] ?? "");
+    // fence_watchdog is never called while it stands for the watchdogs.
+    if (device?.type === WATCHDOG) continue;
     const lookupResult = agents.get(type) ?? (await lookup(type));
     agents.set(type, lookupResult);
     const agent = typeof lookupResult === "string" ? undefined : lookupResult;
-    const device = devices.get(found.element.attributes["id"] ?? "");
     const settings = device?.settings ?? {};
     const refusal = agent === undefined ? agentRefusal(type) : fenceAgentRefusal(agent, settings["pcmk_status_action"]);
     if (refusal !== undefined) {

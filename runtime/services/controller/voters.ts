@@ -7,6 +7,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
+import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
 
 /** The cluster property with ids and votes: `1:1 2:1 3:1`. */
@@ -144,7 +145,7 @@ export function reconcileVoters(
   if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
   const committed = committedVoters(committedCib);
   if (committed === undefined) {
-    context.writer.write([votersEdit(wanted.votes)]);
+    context.writer.write([votersEdit(wanted.votes), ...foundingActivations(context.writer.working)]);
     return;
   }
   if (votesBetween(committed, wanted.votes) === 0) return;

@@ -55,7 +55,9 @@ export type OwnWatchdogEffect =
 export class OwnWatchdog {
   readonly #config: OwnWatchdogConfig;
   #cib: Element;
-  #use: WatchdogUse | undefined;
+  #configured: WatchdogUse | undefined;
+  /** The longest timeout that the device has taken. */
+  #slowestMs = 0;
   /** The committed promise. */
   #promised: WatchdogPromise | undefined;
   /** A promise whose commit is uncertain until a later primary view. */
@@ -90,6 +92,19 @@ export class OwnWatchdog {
     this.setCib(cib);
   }
 
+  get #use(): WatchdogUse | undefined {
+    const use = this.#configured;
+    return use?.isDerived === true ? { ...use, totalMs: this.#leastTotalMs(use.totalMs, this.#slowestMs) } : use;
+  }
+
+  /** The first time from `totalMs` on that leaves a long enough lease with this timeout of the device. */
+  #leastTotalMs(totalMs: number, timeoutMs: number): number {
+    const neededMs = DETECTIONS_IN_LEASE * this.#config.detectionTimeoutMs;
+    let leastMs = totalMs;
+    while (leaseMs(leastMs, Math.max(timeoutMs, deviceTimeoutMs(leastMs))) < neededMs) leastMs += 1_000;
+    return leastMs;
+  }
+
   get isUsed(): boolean {
     return this.#use !== undefined || this.isReliedOn || this.#terms !== undefined;
   }
@@ -121,8 +136,7 @@ export class OwnWatchdog {
     const timeoutMs = (isArmedFor ? this.#device?.timeoutMs : undefined) ?? deviceTimeoutMs(this.#use.totalMs);
     const neededMs = DETECTIONS_IN_LEASE * this.#config.detectionTimeoutMs;
     if (leaseMs(this.#use.totalMs, timeoutMs) >= neededMs) return undefined;
-    let leastMs = this.#use.totalMs;
-    while (leaseMs(leastMs, Math.max(timeoutMs, deviceTimeoutMs(leastMs))) < neededMs) leastMs += 1_000;
+    const leastMs = this.#leastTotalMs(this.#use.totalMs, timeoutMs);
     return `The watchdog of ${this.#config.name} resets after ${timeoutMs / 1000} s at the earliest, so stonith-watchdog-timeout must be ${Math.ceil(leastMs / 1000)} s or more.`;
   }
 
@@ -159,8 +173,8 @@ export class OwnWatchdog {
     this.#findStranded();
     const use = watchdogUse(cib, moment);
     // Most changes affect only the status.
-    if (before === childNamed(cib, "configuration") && use === this.#use && !this.#isStale) return;
-    this.#use = use;
+    if (before === childNamed(cib, "configuration") && use === this.#configured && !this.#isStale) return;
+    this.#configured = use;
     this.#promised = promiseOfNode(cib, `${this.#config.self}`);
     this.#isStale = true;
   }
@@ -194,6 +208,7 @@ export class OwnWatchdog {
 
   setDevice(device: WatchdogDevice): void {
     this.#device = device;
+    if ("timeoutMs" in device) this.#slowestMs = Math.max(this.#slowestMs, device.timeoutMs);
     this.#isStale = true;
   }
 

@@ -6,7 +6,7 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { WatchdogReport } from "../../kernel/watchdog/types.ts";
 import type { Moment } from "../../model/cib/moment.ts";
-import { WATCHDOG } from "../../model/watchdog.ts";
+import { PACEMAKER_WATCHDOG, WATCHDOG } from "../../model/watchdog.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { NodeEffect } from "../messages.ts";
 import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./fences.ts";
@@ -34,10 +34,12 @@ export type WatchdogsEffect =
   /** The permission to activate resources may have changed. */
   | { readonly type: "gate" };
 
-/** Intercepts calls to `systole:watchdog`, which never reach the host. */
+/** Intercepts calls to the watchdog device, which never reach the host. */
 export function watchdogCallOf(effect: NodeEffect): WatchdogsInput | undefined {
   if (effect.type !== "plugin-call" || effect.kind !== "fence-device") return undefined;
-  return effect.call.device.type === WATCHDOG ? { type: "call", call: effect.call } : undefined;
+  return [WATCHDOG, PACEMAKER_WATCHDOG].includes(effect.call.device.type)
+    ? { type: "call", call: effect.call }
+    : undefined;
 }
 
 export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {

@@ -57,7 +57,8 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   }
 
   const instances = completeInstances(survey, inventory.services, frozenByTicket);
-  const hasFenceMethod = properties.haveWatchdog || primitives.some(({ isFenceDevice }) => isFenceDevice);
+  const hasFenceMethod =
+    properties.haveWatchdog || properties.watchdogsFence || primitives.some(({ isFenceDevice }) => isFenceDevice);
   const problems = [...definitions.problems];
   const observation: Observation = {
     definitions,

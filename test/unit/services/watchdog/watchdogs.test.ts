@@ -163,6 +163,14 @@ test("Conditions that forbid the use of watchdogs", () => {
   }
 });
 
+test("With a negative timeout, a node with a slow watchdog promises a time that is long enough for it", () => {
+  const harness = new Harness(cib({ device: "", options: property("stonith-watchdog-timeout", "-1") }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.give({ type: "watchdog-device", device: { timeoutMs: 30_000 } });
+  harness.answer(true);
+  assert.deepEqual([harness.watchdogs.problems, harness.changes], [[], ["65000"]]);
+});
+
 test("A lost node counts as off after its timeout in a view with quorum; a new view restarts the timeout", () => {
   const harness = new Harness(cib({ promised: [3] }));
   harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });

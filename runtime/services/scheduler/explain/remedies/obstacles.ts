@@ -43,8 +43,8 @@ export function missingQuorum(cib: Element): Reason | undefined {
 /** Undefined when there is a device, or fencing is disabled. */
 export function missingFenceDevice(cib: Element): Reason | undefined {
   const configuration = configurationAt(cib, lastWritten(cib));
-  const { fencingEnabled, haveWatchdog } = propertiesIn(configuration);
-  if (!fencingEnabled || haveWatchdog || fenceDevicesOf(configuration).length > 0) return undefined;
+  const { fencingEnabled, haveWatchdog, watchdogsFence } = propertiesIn(configuration);
+  if (!fencingEnabled || haveWatchdog || watchdogsFence || fenceDevicesOf(configuration).length > 0) return undefined;
   return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
 }
 

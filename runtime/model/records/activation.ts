@@ -1,0 +1,169 @@
+// Dormant settings: those that an earlier release stored and ignored, and that an upgrade must not put into effect.
+//
+// In a cluster, such a setting counts only together with its activation record, which earlier releases never write. A change that brings the setting in adds
+// the record, so only what an earlier release left behind lacks it. A file that belongs to no cluster, such as Pacemaker's, needs no record.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { literalValue } from "../cib/attribute-sets.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { momentAt } from "../cib/moment.ts";
+import { CRM_CONFIG } from "../cib/sections.ts";
+import { isNegative, parseMilliseconds } from "../values/duration.ts";
+import { isTrue, parseBoolean } from "../values/text.ts";
+
+/** The prefix of the records, which end with the name of the property. */
+export const ACTIVATION_PREFIX = "systole-activated-";
+/** Every release writes it when a cluster first forms. */
+const CLUSTER_MARK = "systole-voters";
+const RECORD_SET = "systole-cluster";
+
+/** A cluster property with a value that earlier releases ignored. */
+export interface LateSetting {
+  readonly name: string;
+  readonly value: string;
+  /** Completes "Once it is active, …". */
+  readonly effect: string;
+}
+
+interface LateOption {
+  readonly names: readonly string[];
+  readonly wasIgnored: (value: string, configuration: Element) => boolean;
+  readonly effect: string;
+}
+
+const LATE_OPTIONS: readonly LateOption[] = [
+  {
+    names: ["shutdown-lock"],
+    wasIgnored: (value) => isTrue(value),
+    effect: "the services of a node that is stopped wait for it, and do not move",
+  },
+  {
+    names: ["stonith-watchdog-timeout", "fencing-watchdog-timeout"],
+    wasIgnored: (value, configuration) =>
+      isNegative(value) || (parseMilliseconds(value) !== 0 && !hasOtherFenceMethod(configuration)),
+    effect: "watchdogs fence the nodes, and services start without a fence device",
+  },
+  {
+    names: ["stonith-action", "fencing-action"],
+    wasIgnored: (value) => value !== "off" && /^(power)?off$/i.test(value),
+    effect: "a fenced node stays off",
+  },
+  {
+    names: ["placement-strategy"],
+    wasIgnored: (value) => value !== value.toLowerCase() && /^(utilization|minimal|balanced)$/i.test(value),
+    effect: "the capacities of nodes count, and services may move or stop",
+  },
+  {
+    names: ["stop-removed-actions"],
+    wasIgnored: (value) => parseBoolean(value) === false,
+    effect: "monitors that are no longer configured keep running",
+  },
+];
+
+const RECORD_NAMES = new Set(LATE_OPTIONS.flatMap(({ names }) => names.map((name) => `${ACTIVATION_PREFIX}${name}`)));
+
+function hasOtherFenceMethod(configuration: Element): boolean {
+  const hasDevice = (one: Element): boolean => one.attributes["class"] === "stonith" || one.children.some(hasDevice);
+  const haveWatchdog = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "have-watchdog");
+  return isTrue(haveWatchdog) || childrenNamed(configuration, "resources").some(hasDevice);
+}
+
+interface Pair {
+  readonly name: string;
+  readonly value: string;
+  readonly path: CibPath;
+}
+
+/** Rules do not count: a setting is dormant at all times or at none. */
+function pairsOf(configuration: Element): Pair[] {
+  return childrenNamed(childNamed(configuration, "crm_config"), "cluster_property_set").flatMap((set) =>
+    childrenNamed(set, "nvpair").map(({ attributes: { id = "", name = "", value = "" } }) => ({
+      name,
+      value,
+      path: [...CRM_CONFIG, { name: set.name, id: set.attributes["id"] ?? "" }, { name: "nvpair", id }],
+    })),
+  );
+}
+
+interface Reading {
+  readonly settings: readonly LateSetting[];
+  readonly records: readonly Pair[];
+  /** The settings of a cluster that have no record. */
+  readonly dormant: readonly LateSetting[];
+}
+
+const readings = new WeakMap<Element, Reading>();
+
+function read(configuration: Element): Reading {
+  const known = readings.get(configuration);
+  if (known !== undefined) return known;
+
+  const pairs = pairsOf(configuration);
+  const settings = pairs.flatMap(({ name, value }) => {
+    const option = LATE_OPTIONS.find(({ names }) => names.includes(name));
+    return option?.wasIgnored(value, configuration) === true ? [{ name, value, effect: option.effect }] : [];
+  });
+  // The records of a later release are left alone.
+  const records = pairs.filter(({ name }) => RECORD_NAMES.has(name));
+  const isCluster = pairs.some(({ name }) => name === CLUSTER_MARK);
+  const dormant = isCluster ? settings.filter(({ name }) => !hasRecord(records, name)) : [];
+
+  readings.set(configuration, { settings, records, dormant });
+  return { settings, records, dormant };
+}
+
+function hasRecord(records: readonly Pair[], name: string): boolean {
+  return records.some((record) => record.name === `${ACTIVATION_PREFIX}${name}`);
+}
+
+function readCib(cib: Element): Reading {
+  return read(configurationAt(cib, momentAt(0)).element);
+}
+
+/** Of an upgraded <configuration>. */
+export function dormantSettings(configuration: Element): readonly LateSetting[] {
+  return read(configuration).dormant;
+}
+
+/** The dormant setting of a CIB with this name and value, if it has one. */
+export function dormantSetting(cib: Element, name: string, value: string): LateSetting | undefined {
+  return readCib(cib).dormant.find((setting) => setting.name === name && setting.value === value);
+}
+
+/** The settings that get their record by a change. */
+export function activatedSettings(previous: Element, next: Element): LateSetting[] {
+  const [before, after] = [readCib(previous), readCib(next)];
+  return after.settings.filter(({ name }) => hasRecord(after.records, name) && !hasRecord(before.records, name));
+}
+
+export function activationEdit(name: string): CibEdit {
+  const pair = { name: "nvpair", id: `${RECORD_SET}-activated-${name}` };
+  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: RECORD_SET }, pair];
+  return { edit: "set", path, attributes: { name: `${ACTIVATION_PREFIX}${name}`, value: "true" } };
+}
+
+/** For a cluster that forms for the first time: all that it starts with counts. */
+export function foundingActivations(cib: Element): CibEdit[] {
+  const { settings, records } = readCib(cib);
+  return settings.filter(({ name }) => !hasRecord(records, name)).map(({ name }) => activationEdit(name));
+}
+
+/** Completes a change: a record for each setting that it does not merely carry over, and none for a setting that is gone. */
+export function withActivations(previous: Element, next: Element): Element {
+  if (childNamed(previous, "configuration") === childNamed(next, "configuration")) return next;
+
+  const { settings, records, dormant } = readCib(next);
+  const added = dormant.filter(({ name, value }) => dormantSetting(previous, name, value) === undefined);
+  const obsolete = records.filter((record) => !settings.some(({ name }) => hasRecord([record], name)));
+  const edits = [
+    ...added.map(({ name }) => activationEdit(name)),
+    ...obsolete.map(({ path }): CibEdit => ({ edit: "delete", path })),
+  ];
+  if (edits.length === 0) return next;
+
+  // If the record does not fit, the setting is reported as dormant.
+  const edited = applyEdits(next, edits);
+  return edited.ok ? edited.cib : next;
+}
