@@ -11,7 +11,9 @@ import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import processAgent from "../../plugins/agents/process.ts";
+import scriptCheck from "../../plugins/agents/script-check.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
+import { commandTimeout } from "../../sdk/errors.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
@@ -116,6 +118,31 @@ test("ping counts the reachable hosts, and removes its attribute", async () => {
   assert.equal(world.commands.filter((line) => line.endsWith("192.0.2.2")).length, 2);
   await ping.spec.stop(world.context(params));
   assert.deepEqual([...world.attributes], []);
+});
+
+test("script-check turns only after enough results in a row, and a timeout is a failure", async () => {
+  let outcome = "+";
+  const sh = () => {
+    if (outcome === "t") throw commandTimeout("sh", 1_000);
+    return { code: outcome === "+" ? 0 : 1 };
+  };
+  const world = createFakeWorld({ commands: { sh } });
+  const context = () => world.context({ command: "check", attribute: "up", timeout: 1_000, rise: 2, fall: 3 });
+  await scriptCheck.spec.start(context());
+
+  let values = "";
+  for (outcome of "--+-t-+-++") {
+    const result = await scriptCheck.spec.monitor(context());
+    values += world.attributes.get("up");
+    assert.equal(result === "running", values.endsWith("1"));
+  }
+  assert.equal(values, "1111100001");
+
+  await scriptCheck.spec.stop(context());
+  assert.deepEqual([...world.attributes], []);
+  outcome = "-";
+  await scriptCheck.spec.start(context());
+  assert.equal(world.attributes.get("up"), "0", "the first result counts at once");
 });
 
 for (const agent of [nginx, haproxy]) {

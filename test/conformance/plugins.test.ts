@@ -27,6 +27,7 @@ import ping from "../../plugins/agents/ping.ts";
 import postgresql from "../../plugins/agents/postgresql.ts";
 import processAgent from "../../plugins/agents/process.ts";
 import redis from "../../plugins/agents/redis.ts";
+import scriptCheck from "../../plugins/agents/script-check.ts";
 import stateful from "../../plugins/agents/stateful.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import syslog from "../../plugins/alerts/syslog.ts";
@@ -100,6 +101,11 @@ testResourceAgent(httpCheck, {
 testResourceAgent(ping, {
   parameters: { hosts: ["192.0.2.1"] },
   world: () => createFakeWorld({ commands: reachable("192.0.2.1") }),
+});
+
+testResourceAgent(scriptCheck, {
+  parameters: { command: "pgrep haproxy", attribute: "proxy-up" },
+  world: () => createFakeWorld({ commands: { sh: () => ({}) } }),
 });
 
 const webServer = (program: string) => ({

@@ -8,6 +8,8 @@ import fc from "fast-check";
 import { decodeFile, importText } from "../../runtime/cli/import/handlers.ts";
 import { foreignFile } from "../../runtime/compat/foreign.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
+import { element } from "../../runtime/kernel/cib/element.ts";
+import { validateCib } from "../../runtime/model/validate.ts";
 import { parseConfig } from "../../runtime/node/config/config.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
 import { TEST_MACHINE } from "../golden/import/machine.ts";
@@ -66,6 +68,7 @@ const document = fc
       "totem {\n}\n",
       "keepalive 1\nnode n1 n2\n",
       "n1 10.0.0.1\n",
+      "vrrp_instance a {\nvirtual_ipaddress { 10.0.0.1 }\n}\n",
       "nodelist {\nnode {\nname: n1\nring0_addr: 10.0.0.1\n}\n}\n",
     ),
     fc.array(line, { maxLength: 30 }),
@@ -105,7 +108,7 @@ test("any file gives a valid result or an error message", async () => {
       }
       if (result.gaps.length > 0) return;
       results += 1;
-      if (result.kind === "haresources") parseXml(result.content);
+      if (result.kind === "haresources" || result.kind === "keepalived.conf") parseXml(result.content);
       else parseConfig(result.content, "FILE");
     }),
     { seed: 7, numRuns: runs(600) },
@@ -126,4 +129,42 @@ test("a long header of comments and blank lines changes nothing, and does not ha
   const header = `${"#  a comment  # and more \n\n".repeat(200)}${"\n".repeat(200)}`;
   assert.equal((await outcome(Buffer.from(`${header}n1 192.0.2.50 httpd\n`), new Map()))?.result.kind, "haresources");
   assert.equal(foreignFile(`${header}something else\n`), undefined);
+});
+
+const leaf = fc.constantFrom(
+  ...["priority 255", "priority 1", "state MASTER", "nopreempt", "interface eth1", "dont_track_primary"],
+  ...["@n1 priority 7", "@n2 interface ens3", "@^n2 nopreempt", "$A=x $A", "$B=eth2", "interface $B", "use_vmac"],
+  ...["virtual_ipaddress { 192.0.2.9/24 dev eth3 }", "virtual_ipaddress_excluded { 2001:db8::9 }", "interface <&>"],
+  ...["track_script { a }", "track_script { a weight -254 }", "track_script { 1 weight 9 reverse }"],
+  ...["@n2 track_process { a }", "track_interface { eth9 weight -200 }", "track_interface { __proto__ }"],
+);
+const keepalivedFile = fc
+  .tuple(fc.array(fc.array(leaf, { maxLength: 6 }), { minLength: 1, maxLength: 3 }), fc.boolean())
+  .map(([instances, isGroup]) =>
+    [
+      'vrrp_script a { script "/bin/a \'x y\'" }\nvrrp_script 1 { script "</dev/null" }\nvrrp_track_process a { process a }',
+      isGroup ? "vrrp_sync_group a { group { i0 i1 } }" : "",
+      ...instances.map(
+        (lines, at) => `vrrp_instance i${at} {\n${lines.join("\n")}\nvirtual_ipaddress { 192.0.2.5${at} }\n}`,
+      ),
+    ].join("\n"),
+  );
+
+test("any keepalived.conf that is imported gives a configuration that the cluster accepts", async () => {
+  let results = 0;
+  await fc.assert(
+    fc.asyncProperty(keepalivedFile, async (text) => {
+      const result = (await outcome(Buffer.from(text), new Map()))?.result;
+      if (result === undefined || result.gaps.length > 0) return;
+
+      results += 1;
+      const problems = validateCib(element("cib", {}, [parseXml(result.content)]));
+      assert.deepEqual(
+        problems.filter(({ code }) => code !== "no-fence-device"),
+        [],
+      );
+    }),
+    { seed: 7, numRuns: runs(200) },
+  );
+  assert.ok(results > runs(100), `only ${results} files were good`);
 });

@@ -1,4 +1,4 @@
-// `systole import`: converts configuration files of Corosync and Heartbeat.
+// `systole import`: converts configuration files of Corosync, Heartbeat and keepalived.
 
 import { isIP } from "node:net";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -17,20 +17,37 @@ function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAd
   return new Map([...before, [name, addresses]]);
 }
 
+/** Parses `n2=keepalived-n2.conf`. */
+function addPeer(text: string, before: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
+  const [, name, file] = /^([^=]+)=(.+)$/.exec(text) ?? [];
+  if (name === undefined || file === undefined)
+    throw new InvalidArgumentError("Write a node and its file, such as n2=keepalived-n2.conf");
+  return new Map([...before, [name, file]]);
+}
+
 export function importCommand(io: CliIo): Command {
-  return verb("import", "convert the configuration files of Corosync or Heartbeat, and report on each line", [
-    "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
-    "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
-    "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
-    "systole import /etc/ha.d/haresources --out cib.xml",
-  ])
-    .argument("<file>", "a corosync.conf, ha.cf or haresources; it is only read; - reads standard input")
+  return verb(
+    "import",
+    "convert the configuration files of Corosync, Heartbeat or keepalived, and report on each line",
+    [
+      "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
+      "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
+      "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
+      "systole import /etc/ha.d/haresources --out cib.xml",
+      "systole import /etc/keepalived/keepalived.conf --peer n2=keepalived-n2.conf --out cib.xml",
+    ],
+  )
+    .argument(
+      "<file>",
+      "a corosync.conf, ha.cf, haresources or keepalived.conf; it is only read; - reads standard input",
+    )
     .option(
       "--out <file>",
       "where to write the result; without it, standard output, and the report goes to standard error",
     )
     .option("--node <name>", "which of the nodes this machine is; by default, the one with its host name")
     .option("--address <node=ip,...>", "a node's addresses, if the file lacks them; repeatable", addAddresses)
+    .option("--peer <node=file>", "a copy of another node's keepalived.conf, for its priorities; repeatable", addPeer)
     .addOption(
       new Option(
         "--transport <name>",

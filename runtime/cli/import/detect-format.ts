@@ -8,7 +8,7 @@ import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { DIRECTIVES, SIGNS_OF_HA_CF } from "./heartbeat-keys.ts";
 import { nameAmong } from "./local-host.ts";
 
-export type Kind = "corosync.conf" | "ha.cf" | "haresources";
+export type Kind = "corosync.conf" | "ha.cf" | "haresources" | "keepalived.conf";
 
 /** Files that users pass by mistake. The first match wins. */
 const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
@@ -29,10 +29,6 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
     sign: /^[0-9a-f]{64}\s*$/i,
     is: 'a cluster key of Systole. Name it as "keyFile" in the configuration of each node',
   },
-  {
-    sign: /^\s*(global_defs|vrrp_\w+|virtual_server)\b[^\n{]*\s*\{/m,
-    is: "a keepalived.conf, which cannot be imported. Create each virtual IP with the agent ip-address: docs/agents/ip-address.md",
-  },
   { sign: /^\s*(global|common|resource\s+\S+)\s*\{/m, is: "a configuration of DRBD. It stays as it is" },
   { sign: /^\s*SBD_[A-Z_]+=/m, is: "the configuration of sbd. Systole uses watchdogs itself: docs/fencing.md" },
   { sign: /^\s*PCMK_\w+=/m, is: "the environment of Pacemaker. Systole needs none of it" },
@@ -40,6 +36,8 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
 
 /** Other programs also have sections named `logging` and `quorum`. */
 const SECTION = /^\s*(totem|nodelist)\s*\{/m;
+
+const KEEPALIVED_BLOCK = /^\s*(@\S+ )?(global_defs|vrrp_\w+|virtual_server)\b[^\n{]*\s*\{/m;
 
 /** An address or a script, with or without `::` and arguments. */
 const RESOURCE = /^([\w.@/-]+(::.*)?|[\da-f:]+(\/\S*)?)$/i;
@@ -84,6 +82,8 @@ export function kindOf(
   // Without comments and blank lines, on which the patterns would backtrack.
   const start = lines.map(({ words }) => words.join(" ")).join("\n");
   if (SECTION.test(start)) return { kind: "corosync.conf" };
+  const hasOnlyIncludes = /keepalived/i.test(basename(file)) && /^include[rmwba]? /m.test(start);
+  if (KEEPALIVED_BLOCK.test(start) || hasOnlyIncludes) return { kind: "keepalived.conf" };
   if (lines.length === 0) return { other: "empty, or has only comments. Name the file that your cluster uses" };
   const other = OTHERS.find(({ sign }) => sign.test(start))?.is;
   if (other !== undefined) return { other };
@@ -98,5 +98,5 @@ export function kindOf(
   if (malformed !== undefined && isNamed)
     return { other: `no haresources: line ${malformed.line} is not a node name followed by resources. Correct it` };
   const hint = malformed === undefined ? " (a haresources as plain as this must have that name)" : "";
-  return { other: `none of these: corosync.conf, ha.cf, haresources. Check what it is${hint}` };
+  return { other: `none of these: corosync.conf, ha.cf, haresources, keepalived.conf. Check what it is${hint}` };
 }

@@ -5,6 +5,8 @@ import { invalidData, type SystoleError } from "../../os/errors.ts";
 export type Verdict = "taken" | "changed" | "stays" | "unneeded" | "unsupported";
 
 export interface Finding {
+  /** Absent for the imported file itself. */
+  readonly file?: string;
   /** Counted from 1. Absent for a default that the file does not mention. */
   readonly line?: number;
   /** The line, with secrets redacted. */
@@ -51,6 +53,15 @@ const VERDICT_LABELS: Readonly<Record<Verdict, string>> = {
 const VERDICT_WIDTH = Math.max(...Object.values(VERDICT_LABELS).map((word) => word.length));
 /** Longer input lines are truncated in the report. */
 const MAX_TEXT = 60;
+
+/** The report, with a heading wherever the lines of another file begin. */
+export function reportLines(findings: readonly Finding[]): string[] {
+  return findings.flatMap((finding, at) => {
+    const { file } = finding;
+    const isNewFile = file !== undefined && file !== findings[at - 1]?.file;
+    return [...(isNewFile ? [`In ${file}:`] : []), findingText(finding)];
+  });
+}
 
 export function findingText({ line, text, verdict, says }: Finding): string {
   const place = line === undefined ? "default " : `line ${`${line}`.padEnd(3)}`;

@@ -11,9 +11,12 @@ import { printable } from "../render/text.ts";
 import type { Backend } from "./backends.ts";
 import { importCorosync } from "./corosync.ts";
 import { type Kind, kindOf } from "./detect-format.ts";
-import { findingText, type Imported } from "./findings.ts";
+import { type Imported, reportLines } from "./findings.ts";
 import { importHaresources } from "./haresources.ts";
 import { importHeartbeat } from "./heartbeat.ts";
+import { importKeepalived, type KeepalivedMachine } from "./keepalived/keepalived.ts";
+import { keepalivedMachine } from "./keepalived/machine.ts";
+import type { SourceFile } from "./keepalived/statements.ts";
 import { type LocalHost, localHost } from "./local-host.ts";
 import type { GivenAddresses } from "./members.ts";
 
@@ -21,6 +24,8 @@ export interface ImportFlags {
   readonly out?: string;
   readonly node?: string;
   readonly address?: GivenAddresses;
+  /** The file of each other node of keepalived. */
+  readonly peer?: ReadonlyMap<string, string>;
   readonly transport?: Backend;
   readonly force?: true;
   readonly json?: true;
@@ -34,6 +39,7 @@ const DEFAULT_OUTPUT: Readonly<Record<Kind, string>> = {
   "corosync.conf": "/etc/systole/node.json",
   "ha.cf": "/etc/systole/node.json",
   haresources: "cib.xml",
+  "keepalived.conf": "cib.xml",
 };
 
 /** The transport that keeps each format's own stack in use. */
@@ -41,6 +47,7 @@ const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
   "corosync.conf": "corosync",
   "ha.cf": "heartbeat",
   haresources: undefined,
+  "keepalived.conf": undefined,
 };
 
 function wrongTransportText(kind: Kind, file: string): string {
@@ -68,8 +75,10 @@ export function decodeFile(bytes: Uint8Array, file: string): string {
 export async function importText(
   text: string,
   file: string,
-  options: Pick<ImportFlags, "out" | "node" | "address" | "transport">,
-  local: LocalHost,
+  options: Pick<ImportFlags, "out" | "node" | "address" | "transport"> & {
+    readonly peers?: ReadonlyMap<string, SourceFile>;
+  },
+  local: LocalHost & KeepalivedMachine,
 ): Promise<Imported & { readonly kind: Kind }> {
   const found = kindOf(text, file, local.hostName);
   if ("other" in found) throw invalidData("import-unknown", `${file} is ${found.other}.`);
@@ -78,6 +87,13 @@ export async function importText(
   const keepsTransport = options.transport !== undefined && options.transport !== "udp";
   if (keepsTransport && options.transport !== OWN_BACKEND[kind])
     throw invalidData("import-transport", wrongTransportText(kind, file));
+
+  const { node, peers = new Map() } = options;
+  if (kind === "keepalived.conf")
+    return { kind, ...(await importKeepalived({ file: { path: file, text }, node, peers, out }, local)) };
+  if (peers.size > 0)
+    throw invalidData("import-invalid", `${file} is a ${kind}. --peer is only for a keepalived.conf.`);
+
   if (kind === "haresources") return { kind, ...importHaresources(text, out, local) };
   const request = { ...options, keepsTransport, addresses: options.address ?? new Map(), out };
   const result = kind === "ha.cf" ? importHeartbeat(text, request, local) : importCorosync(text, request, local);
@@ -87,11 +103,18 @@ export async function importText(
 export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
   const called = file === "-" ? "The standard input" : file;
   const text = decodeFile(await readInput(io, file), called);
-  const result = await importText(text, called, options, localHost());
+  const readFile = async (path: string): Promise<string> => decodeFile(await readInput(io, path), path);
+  const peers = new Map<string, SourceFile>();
+  for (const [node, path] of options.peer ?? []) peers.set(node, { path, text: await readFile(path) });
+
+  const result = await importText(
+    text,
+    called,
+    { ...options, peers },
+    { ...localHost(), ...keepalivedMachine(readFile) },
+  );
   const { kind, findings, gaps, content, summary, steps } = result;
-  const report = [`${called} is a ${kind}.`, ...findings.map(findingText)]
-    .map((line) => `${printable(line)}\n`)
-    .join("");
+  const report = [`${called} is a ${kind}.`, ...reportLines(findings)].map((line) => `${printable(line)}\n`).join("");
   if (gaps.length > 0) {
     if (!options.json) io.err(report);
     const what = gaps.length === 1 ? "Something is missing" : `${gaps.length} things are missing`;

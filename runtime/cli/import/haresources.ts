@@ -1,8 +1,8 @@
 // Converts haresources to a CIB. Each line becomes a group with a location preference for its node.
 
-import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { SYSTEM_PATHS } from "../../plugin-host/describing.ts";
+import { configurationXml, Ids, metaAttributes, primitive } from "./cib-elements.ts";
 import { changed, type Finding, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
@@ -17,37 +17,6 @@ const OPERATIONS = [
   { name: "stop", interval: "0s", timeout: "60s" },
   { name: "monitor", interval: "20s", timeout: "40s" },
 ] as const;
-
-/** Allocates unique ids: name, name-2, name-3 and so on. */
-class Ids {
-  readonly #used = new Set<string>();
-
-  take(name: string): string {
-    const base = name.replace(/[^A-Za-z0-9._-]+/g, "-").replace(/^[^A-Za-z_]+/, "") || "service";
-    let id = base;
-    for (let number = 2; this.#used.has(id); number += 1) id = `${base}-${number}`;
-    this.#used.add(id);
-    return id;
-  }
-}
-
-function pairs(owner: string, values: Readonly<Record<string, string>>): Element[] {
-  return Object.entries(values).map(([name, value]) => element("nvpair", { id: `${owner}-${name}`, name, value }));
-}
-
-function primitive(id: string, { agent, parameters }: Service): Element {
-  const attributes = pairs(id, parameters);
-  return element("primitive", { id, ...agent }, [
-    ...(attributes.length === 0 ? [] : [element("instance_attributes", { id: `${id}-parameters` }, attributes)]),
-    element(
-      "operations",
-      {},
-      OPERATIONS.map((operation) =>
-        element("op", { id: `${id}-${operation.name}-${operation.interval}`, ...operation }),
-      ),
-    ),
-  ]);
-}
 
 function agentName({ agent }: Service): string {
   return [agent.class, agent.provider, agent.type].filter((part) => part !== undefined).join(":");
@@ -93,7 +62,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
       continue;
     }
     const id = ids.take(service.called);
-    members.push(primitive(id, service));
+    members.push(primitive(id, { ...service, operations: OPERATIONS }));
     findings.push({ line, text: word, ...judgeService(id, service, local) });
   }
   if (members.length === 0) return { findings };
@@ -103,11 +72,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
     : changed(
         `The group ${group} stays stopped, because a part is missing. Add it, then: systole resource start ${group}`,
       );
-  const stopped = element(
-    "meta_attributes",
-    { id: `${group}-meta` },
-    pairs(`${group}-meta`, { "target-role": "Stopped" }),
-  );
+  const stopped = metaAttributes(group, { "target-role": "Stopped" });
   return {
     findings: [{ line, text: written, ...explanation }, ...findings],
     element: element("group", { id: group }, [...(whole ? [] : [stopped]), ...members]),
@@ -120,16 +85,10 @@ export function importHaresources(text: string, out: string, local: LocalHost): 
   const groups = parseWordLines(text).map((line) => groupOf(line, ids, local));
   const found = (part: "element" | "preference"): Element[] =>
     groups.flatMap((group) => (group[part] === undefined ? [] : [group[part]]));
-  const configuration = element("configuration", {}, [
-    element("crm_config"),
-    element("nodes"),
-    element("resources", {}, found("element")),
-    element("constraints", {}, found("preference")),
-  ]);
   return {
     findings: groups.flatMap(({ findings }) => findings),
     gaps: found("element").length === 0 ? ["The file names no resource that can run here."] : [],
-    content: formatXml(configuration, { indent: "  " }),
+    content: configurationXml(found("element"), found("preference")),
     summary: "a CIB with these services",
     steps: [
       `Check it on a node: systole cib verify ${out}`,

@@ -18,7 +18,7 @@ const SUPPLIES: ReadonlyMap<string, Supply> = new Map([
   ...rows("address", "heartbeat", "IPaddr IPaddr2 IPv6addr IPsrcaddr"),
   ...rows("device", "linbit", "drbd"),
   ...rows("device", "heartbeat", "LVM LVM-activate Raid1 crypt iscsi mdraid"),
-  ...rows("service", "systole", "dummy haproxy http-check mariadb nginx ping postgresql redis stateful"),
+  ...rows("service", "systole", "dummy haproxy http-check mariadb nginx ping postgresql redis script-check stateful"),
   ...rows("service", "heartbeat", "Dummy apache mysql nginx pgsql redis"),
   ...rows("service", "pacemaker", "Dummy Stateful ping"),
 ]);

@@ -7,7 +7,7 @@ import { primitivesIn } from "../../model/cib/resources.ts";
 /** Agents that only monitor or do nothing, so several clusters may share them. */
 const HARMLESS = new Set([
   ...["ping", "pingd", "ethmonitor", "ifspeed", "SysInfo", "ClusterMon", "MailTo", "attribute", "Dummy", "dummy"],
-  ...["HealthCPU", "HealthIOWait", "HealthSMART", "Stateful", "stateful", "http-check"],
+  ...["HealthCPU", "HealthIOWait", "HealthSMART", "Stateful", "stateful", "http-check", "script-check"],
 ]);
 
 /** A disk named by UUID or label. */

@@ -22,7 +22,7 @@ async function answer(input: string): Promise<string> {
       optionsOf(words),
       TEST_MACHINE,
     );
-    if (kind === "haresources" && gaps.length === 0) {
+    if (content.startsWith("<") && gaps.length === 0) {
       const problems = validateCib(element("cib", {}, [parseXml(content)]));
       assert.deepEqual(
         problems.map(({ code }) => code),
@@ -39,6 +39,6 @@ async function answer(input: string): Promise<string> {
   }
 }
 
-for (const name of ["corosync", "ha-cf", "haresources", "other-files"]) {
+for (const name of ["corosync", "ha-cf", "haresources", "keepalived", "other-files"]) {
   goldenTests(join(import.meta.dirname, `${name}.txt`), answer);
 }

@@ -2,6 +2,7 @@
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
 import type { ImportFlags } from "../../../runtime/cli/import/handlers.ts";
+import type { KeepalivedMachine } from "../../../runtime/cli/import/keepalived/keepalived.ts";
 import type { LocalHost } from "../../../runtime/cli/import/local-host.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
@@ -16,14 +17,17 @@ const HOSTS: Readonly<Record<string, string>> = {
   bob: "192.0.2.2",
 };
 
-export const TEST_MACHINE: LocalHost = {
+export const TEST_MACHINE: LocalHost & KeepalivedMachine = {
   hostName: "n1.example.com",
   addresses: [
     { device: "eth0", address: "192.0.2.1" },
     { device: "eth1", address: "198.51.100.1" },
   ],
   addressesOf: async (name) => (Object.hasOwn(HOSTS, name) ? (HOSTS[name]?.split(" ") ?? []) : []),
-  hasFile: (path) => ["/etc/init.d/httpd", "/etc/init.d/postfix", "/etc/ha.d/resource.d/site-script"].includes(path),
+  hasFile: (path) =>
+    ["/etc/init.d/httpd", "/etc/init.d/postfix", "/etc/ha.d/resource.d/site-script", "/usr/bin/killall"].includes(path),
+  hasUser: async () => false,
+  matchingFiles: async () => [],
 };
 
 /** `$ --node n2 --address n3=192.0.2.3` */

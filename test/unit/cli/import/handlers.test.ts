@@ -1,7 +1,7 @@
 // The `systole import` command: input encodings, output destinations, and overwrite protection.
 
 import assert from "node:assert/strict";
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -97,4 +97,36 @@ test("with missing information, nothing is written and the remedy is named", asy
   const wrong = await run("import", source, "--address n1=nowhere");
   assert.equal(wrong.code, 64);
   assert.match(wrong.err, /such as n1=192\.0\.2\.1/);
+});
+
+const instance = (lines: string) => `vrrp_instance web {\n${lines}\nvirtual_ipaddress {\n192.0.2.50/24\n}\n}\n`;
+
+test("keepalived's includes and the files of its other nodes are read, and their lines are reported by file", async () => {
+  mkdirSync(join(directory, "conf.d"));
+  const included = file("conf.d/web.conf", instance("priority 150\nnotify /bin/true"));
+  file("conf.d/web.conf.old", "}");
+  file("conf.d/.web.conf", "}");
+  const main = file("keepalived.conf", "include conf.d/*.conf\ninclude none.d/*.conf\n");
+  const peer = file("n2.conf", instance("priority 90\nsmtp_alert"));
+
+  const { findings, content } = JSON.parse((await run("import", main, "--node n1 --json --peer", `n2=${peer}`)).out);
+  const left = findings.filter(({ verdict }) => verdict === "unsupported").map(({ file, line }) => [file, line]);
+  assert.deepEqual(left, [
+    [included, 3],
+    [peer, 3],
+  ]);
+  assert.match(content, /node="n1" score="150".*node="n2" score="90"/s);
+});
+
+test("a peer's file that disagrees, includes a file of this machine, or includes itself is refused", async () => {
+  const main = file("first.conf", instance(""));
+  const refusals = [
+    ["import-incomplete", instance("").replace(".50", ".51")],
+    ["import-invalid", `include ${main}`],
+    ["import-invalid", "include peer.conf"],
+  ];
+  for (const [code, text] of refusals) {
+    const { out } = await run("import", main, "--node n1 --json --peer", `n2=${file("peer.conf", text)}`);
+    assert.match(out, new RegExp(`"code":"${code}"`));
+  }
 });

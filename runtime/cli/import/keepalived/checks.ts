@@ -1,0 +1,204 @@
+// Converts what keepalived tracks (scripts, processes and interfaces) to commands for the agent script-check.
+
+import { shellWords } from "../../../model/command-line.ts";
+import { changed, taken, unneeded, unsupported } from "../findings.ts";
+import type { Report } from "./report.ts";
+import { numberIn, placeError, type Statement, statementNamed, statementsNamed, unquoted } from "./statements.ts";
+
+export interface Check {
+  readonly name: string;
+  /** For `sh -c`. */
+  readonly command: string;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  readonly rise: number;
+  readonly fall: number;
+  readonly user?: string;
+}
+
+export interface Weight {
+  /** 0: a failure bans the node. Positive: added while the check succeeds. Negative: added while it fails. */
+  readonly weight: number;
+  /** Inverts the effect. */
+  readonly isReversed: boolean;
+}
+
+export interface Track extends Weight {
+  readonly check: Check;
+}
+
+export interface CheckContext {
+  readonly report: Report;
+  /** For scripts that name no user. */
+  readonly scriptUser: string | undefined;
+  /** False only if the program is known to be missing. */
+  mayHaveProgram(path: string): boolean;
+}
+
+const EACH_SECOND = { intervalMs: 1_000, timeoutMs: 5_000, rise: 1, fall: 1 } as const;
+const MAX_SECONDS = 86_400;
+const MAX_RESULTS = 1_000;
+const MAX_WEIGHT = 254;
+/** The kernel truncates the name of a process. */
+const MAX_PROCESS_NAME = 15;
+const PROGRAM = /^[\w./+@%,=-]+$/;
+const ARGUMENT = /(?:[^\s"']|"[^"]*"|'[^']*')+/g;
+const SHELL_OPERATOR = /^(\|\|?|&&|;|\d?[<>].*)$/;
+const NO_WEIGHT: Weight = { weight: 0, isReversed: false };
+
+/** Reads `weight N [reverse]` anywhere in the statement. */
+function weightIn(statement: Statement | undefined, otherwise: Weight): Weight {
+  const at = statement?.words.indexOf("weight") ?? -1;
+  if (statement === undefined || at < 0) return otherwise;
+
+  const direction = statement.words[at + 2];
+  return {
+    weight: Math.trunc(numberIn(statement, at + 1, -MAX_WEIGHT, MAX_WEIGHT)),
+    isReversed: direction === undefined ? otherwise.isReversed : direction === "reverse",
+  };
+}
+
+/** keepalived runs a program without a shell, and gives anything else to `sh`. */
+function commandOf(script: Statement, { report, mayHaveProgram }: CheckContext): string {
+  const [, text = "", ...dropped] = script.words;
+  const words = (text.match(ARGUMENT) ?? []).map(unquoted);
+  const [program] = words;
+  if (program === undefined) throw placeError(script, "The script has no command.");
+
+  report.judge(script, taken('This is "command".'));
+  if (!PROGRAM.test(program)) return text;
+
+  if (dropped.length > 0)
+    report.judge(script, taken("Only the first word counts, as in keepalived: it has no quotes."));
+  if (words.some((word) => SHELL_OPERATOR.test(word)))
+    report.judge(script, taken("The shell operators are plain arguments, as in keepalived."));
+  if (program.startsWith("/") && !mayHaveProgram(program))
+    report.judge(script, changed(`This machine has no ${program}. keepalived ignored the check then; here it fails.`));
+  return shellWords(...words);
+}
+
+function scriptTrack(name: string, { block }: Statement, context: CheckContext): Track | undefined {
+  const { report } = context;
+  const script = statementNamed(block, "script");
+  if (script === undefined) return undefined;
+
+  const setting = (keyword: string, least: number, most: number, says: string): number | undefined => {
+    const statement = statementNamed(block, keyword);
+    report.judge(statement, taken(says));
+    return statement && numberIn(statement, 1, least, most);
+  };
+  const interval = setting("interval", 0.001, MAX_SECONDS, "This is the interval of the monitor.") ?? 1;
+  const timeout = setting("timeout", 0, MAX_SECONDS, 'This is "timeout".') || interval;
+  const rise = Math.trunc(setting("rise", 1, MAX_RESULTS, 'This is "rise".') ?? 1);
+  const fall = Math.trunc(setting("fall", 1, MAX_RESULTS, 'This is "fall".') ?? 1);
+
+  const userLine = statementNamed(block, "user");
+  const user = userLine?.words[1] ?? context.scriptUser;
+  const hasGroup = (userLine?.words.length ?? 0) > 2;
+  report.judge(userLine, hasGroup ? changed('This is "user", with its own groups.') : taken('This is "user".'));
+  report.judge(statementNamed(block, "init_fail"), changed("The first result counts, without waiting for rise."));
+
+  const times = { intervalMs: Math.round(interval * 1_000), timeoutMs: Math.ceil(timeout * 1_000) };
+  const check = { name, command: commandOf(script, context), ...times, rise, fall };
+  const weight = weightIn(statementNamed(block, "weight"), NO_WEIGHT);
+  return { ...weight, check: user === undefined || user === "root" ? check : { ...check, user } };
+}
+
+function processTrack(name: string, { block }: Statement, { report }: CheckContext): Track | undefined {
+  const process = statementNamed(block, "process");
+  const [, program, ...args] = process?.words ?? [];
+  if (program === undefined || statementNamed(block, "param_match", "quorum_max") !== undefined) return undefined;
+
+  const fullCommand = statementNamed(block, "full_command");
+  const quorumLine = statementNamed(block, "quorum");
+  const quorum = quorumLine === undefined ? 1 : Math.trunc(numberIn(quorumLine, 1, 1, Number.MAX_SAFE_INTEGER));
+  for (const statement of [process, fullCommand, quorumLine])
+    report.judge(statement, taken("pgrep looks for it each second."));
+
+  const literal = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const search =
+    fullCommand === undefined && args.length === 0
+      ? `-x ${shellWords(literal(program.slice(0, MAX_PROCESS_NAME)))}`
+      : `-f ${shellWords(`^${literal([program, ...args].join(" "))}${args.length === 0 ? "( |$)" : "$"}`)}`;
+  // The states leave out zombies, as keepalived does.
+  const command = `test "$(pgrep -c -r D,I,R,S,T,t ${search})" -ge ${quorum}`;
+
+  const delay = (keyword: string): number => {
+    const statement = statementNamed(block, "delay", keyword);
+    report.judge(statement, taken("It is counted in checks, one a second."));
+    return statement === undefined ? 1 : 1 + Math.ceil(numberIn(statement, 1, 0, MAX_RESULTS - 1));
+  };
+  const check = { name, command, ...EACH_SECOND, rise: delay("fork_delay"), fall: delay("terminate_delay") };
+  return { ...weightIn(statementNamed(block, "weight"), NO_WEIGHT), check };
+}
+
+const KINDS = {
+  track_script: { definedBy: "vrrp_script", read: scriptTrack },
+  track_process: { definedBy: "vrrp_track_process", read: processTrack },
+} as const;
+
+/** The definitions of one file. Each counts as unused until something tracks it. */
+export class Checks {
+  readonly #statements: readonly Statement[];
+  readonly #context: CheckContext;
+
+  constructor(statements: readonly Statement[], context: CheckContext) {
+    this.#statements = statements;
+    this.#context = context;
+    for (const definition of statementsNamed(statements, "vrrp_script", "vrrp_track_process"))
+      context.report.judge(definition, unneeded("Nothing tracks it."));
+  }
+
+  /** What an instance or a sync group tracks. `allowsWeights` is false for an instance in a sync group, and for an address owner. */
+  tracksOf({ block }: Statement, allowsWeights: boolean): Track[] {
+    const { report } = this.#context;
+    return statementsNamed(block, "track_script", "track_process", "track_interface").flatMap((list) => {
+      report.enter(list);
+      return list.block.flatMap((entry) => {
+        const track = this.#track(list.words[0], entry);
+        if (track === undefined) return [];
+        if (track.weight !== 0 && !allowsWeights) {
+          report.judge(entry, unneeded("keepalived ignores a weight here: in a sync group, or with priority 255."));
+          return [];
+        }
+
+        report.judge(entry, taken(effectText(track)));
+        return [track];
+      });
+    });
+  }
+
+  #track(list: string | undefined, entry: Statement): Track | undefined {
+    const { report } = this.#context;
+    const name = entry.words[0] ?? "";
+    if (list !== "track_script" && list !== "track_process") {
+      const command = `grep -qsx 1 ${shellWords(`/sys/class/net/${name}/carrier`)}`;
+      return { ...weightIn(entry, NO_WEIGHT), check: { name: `${name}-carrier`, command, ...EACH_SECOND } };
+    }
+
+    const { definedBy, read } = KINDS[list];
+    const definition = statementsNamed(this.#statements, definedBy).find(({ words }) => words[1] === name);
+    if (definition === undefined) {
+      report.judge(entry, unneeded(`There is no ${definedBy} of this name, so keepalived ignores it.`));
+      return undefined;
+    }
+
+    const track = read(name, definition, this.#context);
+    if (track === undefined) {
+      const advice = unsupported("This check is not converted. Write a script-check: docs/agents/script-check.md.");
+      for (const statement of [definition, entry]) report.judge(statement, advice);
+      return undefined;
+    }
+
+    report.enter(definition);
+    report.judge(definition, taken("This is a clone of the agent script-check."));
+    report.judge(statementNamed(definition.block, "weight"), taken("It applies where the check is tracked."));
+    return { check: track.check, ...weightIn(entry, track) };
+  }
+}
+
+function effectText({ weight, isReversed }: Weight): string {
+  if (weight === 0) return `The addresses leave a node where this check ${isReversed ? "succeeds" : "fails"}.`;
+  const condition = weight > 0 ? "succeeds" : "fails";
+  return `A node's score ${weight > 0 === isReversed ? "falls" : "rises"} by ${Math.abs(weight)} while this check ${condition}.`;
+}

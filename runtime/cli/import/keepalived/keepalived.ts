@@ -1,0 +1,158 @@
+// Converts the keepalived.conf of one or more nodes to a CIB: virtual IPs, with priorities and checks as location scores.
+
+import { groupBy } from "../../../kernel/objects.ts";
+import { changed, type Finding, type Imported } from "../findings.ts";
+import { type LocalHost, shortName } from "../local-host.ts";
+import { type Member, routersXml } from "./configuration.ts";
+import { Report } from "./report.ts";
+import { type Router, routersOf } from "./routers.ts";
+import { configIdsOf, parseStatements, type SourceFile } from "./statements.ts";
+
+export interface KeepalivedRequest {
+  readonly file: SourceFile;
+  /** The node whose file it is. Default: this machine. */
+  readonly node: string | undefined;
+  /** Copies of the files of the other nodes, by node. */
+  readonly peers: ReadonlyMap<string, SourceFile>;
+  readonly out: string;
+}
+
+export interface KeepalivedMachine {
+  /** The files that match a pattern, sorted by name. */
+  matchingFiles(pattern: string): Promise<readonly SourceFile[]>;
+  hasUser(name: string): Promise<boolean>;
+}
+
+interface NodeFile {
+  readonly node: string;
+  readonly routers: readonly Router[];
+  readonly findings: readonly Finding[];
+}
+
+/** keepalived runs scripts as this user if it exists. */
+const SCRIPT_USER = "keepalived_script";
+
+/** Conditional lines let one file serve several nodes. */
+async function readNodes(request: KeepalivedRequest, local: LocalHost & KeepalivedMachine): Promise<NodeFile[]> {
+  const { file, peers } = request;
+  const self = request.node ?? shortName(local.hostName);
+  const scriptUser = (await local.hasUser(SCRIPT_USER)) ? SCRIPT_USER : undefined;
+  const names = new Set([self, ...peers.keys(), ...configIdsOf(file.text)]);
+
+  const nodes: NodeFile[] = [];
+  // The set grows by the names in included files.
+  for (const node of names) {
+    const isCopy = peers.has(node);
+    const included = async (pattern: string, isRelative: boolean) => {
+      const files = isCopy && !isRelative ? undefined : await local.matchingFiles(pattern);
+      for (const name of (isCopy ? [] : (files ?? [])).flatMap(({ text }) => configIdsOf(text))) names.add(name);
+      return files;
+    };
+    const statements = await parseStatements(peers.get(node) ?? file, { configId: node, included });
+
+    const report = new Report();
+    const mayHaveProgram = (path: string): boolean => isCopy || local.hasFile(path);
+    const routers = routersOf(statements, { report, scriptUser, mayHaveProgram });
+    nodes.push({ node, routers, findings: report.findings(statements) });
+  }
+  return nodes;
+}
+
+/** Each line once, in the order of its file. The name of the first file is left out. */
+function mergedFindings(nodes: readonly NodeFile[], path: string): Finding[] {
+  const distinct = new Map(
+    nodes.flatMap(({ findings }) => findings).map((finding) => [JSON.stringify(finding), finding]),
+  );
+  return [...groupBy([...distinct.values()], ({ file }) => file).values()]
+    .flatMap((findings) => findings.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0)))
+    .map(({ file, ...finding }) => (file === path || file === undefined ? finding : { file, ...finding }));
+}
+
+function sorted(router: Router): Router {
+  return {
+    ...router,
+    addresses: router.addresses.toSorted((a, b) => a.address.localeCompare(b.address, "en", { numeric: true })),
+  };
+}
+
+function addressesKey({ addresses }: Router): string {
+  return addresses.map(({ address }) => address).join(" ");
+}
+
+/** The smallest difference that keeps the preferred node, so that any weighted check moves the addresses. */
+function assumedPeer(router: Router): Member {
+  const priority = router.priority + (router.startsAsMaster || !router.preempts ? -1 : 1);
+  return { ...router, node: undefined, priority };
+}
+
+function assumption(node: string, router: Router): Finding {
+  const says = `Only the file of ${node} was read, so the other nodes get priority ${assumedPeer(router).priority}. For the real ones, add --peer NODE=FILE.`;
+  return { text: router.name, ...changed(says) };
+}
+
+/** Routers are the same if their addresses are: names and router ids may differ between the files. */
+function matched(nodes: readonly NodeFile[]): { routers: [Member, ...Member[]][]; gaps: string[] } {
+  const members = nodes.flatMap(({ node, routers }) => routers.map((router) => ({ ...sorted(router), node })));
+  const routers: [Member, ...Member[]][] = [];
+  const gaps: string[] = [];
+  const owners = new Map<string, string>();
+  for (const [first, ...others] of groupBy(members, addressesKey).values()) {
+    if (first === undefined) continue;
+    const names = [first, ...others].map(({ node }) => node);
+    const absent = nodes.map(({ node }) => node).filter((node) => !names.includes(node));
+    if (absent.length > 0)
+      gaps.push(
+        `${first.name} of ${first.node} has ${addressesKey(first)}, but no instance of ${absent.join(", ")} has exactly these addresses. Make the files agree.`,
+      );
+
+    for (const { address, device } of first.addresses) {
+      const place = `${address.split("/")[0]} on ${device}`;
+      if (absent.length === 0 && (owners.has(place) || new Set(names).size < names.length))
+        gaps.push(
+          `${first.name} shares ${place} with ${owners.get(place) ?? "another instance"}. Keep it in one place.`,
+        );
+      owners.set(place, first.name);
+    }
+    routers.push(nodes.length === 1 ? [first, assumedPeer(first)] : [first, ...others]);
+  }
+  return { routers, gaps };
+}
+
+/** With `keepalived --config-id`, the conditions do not name hosts. */
+function unknownSelf({ file, node }: KeepalivedRequest, local: LocalHost): string[] {
+  const ids = configIdsOf(file.text);
+  const self = shortName(local.hostName);
+  if (node !== undefined || ids.length < 2 || ids.includes(self)) return [];
+  return [`The lines with @ name ${ids.join(", ")}, but this machine is ${self}. Say which node it is with --node.`];
+}
+
+export async function importKeepalived(
+  request: KeepalivedRequest,
+  local: LocalHost & KeepalivedMachine,
+): Promise<Imported> {
+  const nodes = await readNodes(request, local);
+  const { routers, gaps } = matched(nodes);
+  const [only] = nodes.length === 1 ? nodes : [];
+  const findings = [
+    ...mergedFindings(nodes, request.file.path),
+    ...(only?.routers.map((router) => assumption(only.node, router)) ?? []),
+  ];
+
+  const left = findings.filter(({ verdict }) => verdict === "unsupported").length;
+  const names = nodes.map(({ node }) => node).join(", ");
+  return {
+    findings,
+    gaps:
+      routers.length === 0
+        ? ["The file has no vrrp_instance with a virtual IP."]
+        : [...unknownSelf(request, local), ...gaps],
+    content: routersXml(routers),
+    summary: "a CIB with these virtual IPs",
+    steps: [
+      ...(left === 0 ? [] : [`Replace what is "not supported" above: ${left} ${left === 1 ? "line" : "lines"}.`]),
+      `Set up the cluster, with these node names: ${names}. "systole cluster init NAME --unfenced" fails over like keepalived.`,
+      `Preview it: systole cib apply ${request.out} --plan`,
+      `Stop and disable keepalived on all nodes, the master last, and at once run: systole cib apply ${request.out}`,
+    ],
+  };
+}

@@ -1,0 +1,148 @@
+// Reads the virtual routers of one node: a vrrp_instance, or the instances of a vrrp_sync_group, which move together.
+
+import { isIP } from "node:net";
+import { changed, taken, unneeded, unsupported } from "../findings.ts";
+import { type CheckContext, Checks, type Track } from "./checks.ts";
+import type { Report } from "./report.ts";
+import { entriesOf, numberIn, type Statement, statementNamed, statementsNamed } from "./statements.ts";
+
+export interface Address {
+  /** With its prefix length, if the file has one. */
+  readonly address: string;
+  readonly device: string;
+  readonly followsCarrier: boolean;
+}
+
+export interface Router {
+  readonly name: string;
+  readonly addresses: readonly Address[];
+  readonly priority: number;
+  readonly startsAsMaster: boolean;
+  /** It takes the addresses from a node with a lower priority. */
+  readonly preempts: boolean;
+  readonly tracks: readonly Track[];
+}
+
+const DEFAULT_PRIORITY = 100;
+/** The priority of an address owner, which no weight changes. */
+const OWNER_PRIORITY = 255;
+const ADDRESS_LISTS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
+const DEVICE = /^[^\s/-][^\s/]{0,14}$/;
+
+interface Context {
+  readonly report: Report;
+  readonly checks: Checks;
+  readonly defaultDevice: string;
+}
+
+function isAddress(text: string): boolean {
+  const [ip = "", prefix, ...rest] = text.split("/");
+  const version = /[%]|:.*\./.test(ip) ? 0 : isIP(ip);
+  if (version === 0 || rest.length > 0) return false;
+  return prefix === undefined || (/^[1-9]\d{0,2}$/.test(prefix) && Number(prefix) <= (version === 4 ? 32 : 128));
+}
+
+function addressesOf({ block }: Statement, { report, defaultDevice }: Context): Address[] {
+  const interfaceLine = statementNamed(block, "interface");
+  const primary = interfaceLine?.words[1] ?? defaultDevice;
+  const untracked = statementNamed(block, "dont_track_primary");
+  report.judge(interfaceLine, taken('This is "device".'));
+  report.judge(untracked, taken('"follow-carrier" is off: the addresses stay on a link without a carrier.'));
+  report.enter(...statementsNamed(block, ...ADDRESS_LISTS));
+
+  return entriesOf(block, ...ADDRESS_LISTS).flatMap((entry) => {
+    const [address = "", ...options] = entry.words;
+    const at = options.indexOf("dev");
+    const device = at < 0 ? primary : (options.splice(at, 2)[1] ?? "");
+    if (!isAddress(address) || !DEVICE.test(device)) {
+      report.judge(entry, unsupported("This is no IP address on an interface, such as 192.0.2.10/24 dev eth0."));
+      return [];
+    }
+
+    const dropped = options.join(" ");
+    const says = `This is a virtual IP on ${device}`;
+    report.judge(entry, dropped === "" ? taken(`${says}.`) : changed(`${says}, without "${dropped}".`));
+    return [{ address, device, followsCarrier: untracked === undefined || device !== primary }];
+  });
+}
+
+function instanceOf(statement: Statement, context: Context, allowsWeights: boolean): Router {
+  const { report, checks } = context;
+  const { words, block } = statement;
+  report.enter(statement);
+
+  const priorityLine = statementNamed(block, "priority");
+  const priority = priorityLine ? Math.trunc(numberIn(priorityLine, 1, 1, OWNER_PRIORITY)) : DEFAULT_PRIORITY;
+  report.judge(priorityLine, taken("This is the score of the node."));
+
+  const state = statementNamed(block, "state");
+  const startsAsMaster = state?.words[1] === "MASTER";
+  report.judge(state, unneeded("The priorities decide where the addresses start."));
+
+  const preemption = statementNamed(block, "preempt", "nopreempt");
+  const isKept = preemption?.words[0] === "nopreempt";
+  const preempts = !isKept || startsAsMaster || priority === OWNER_PRIORITY;
+  if (!preempts) report.judge(preemption, taken("Stickiness keeps the addresses where they are."));
+  else if (isKept) report.judge(preemption, unneeded("keepalived ignores it with state MASTER, or priority 255."));
+  else report.judge(preemption, taken("The addresses return to the node with the highest score."));
+
+  const tracks = checks.tracksOf(statement, allowsWeights && priority !== OWNER_PRIORITY);
+  return {
+    name: words[1] ?? "",
+    addresses: addressesOf(statement, context),
+    priority,
+    startsAsMaster,
+    preempts,
+    tracks,
+  };
+}
+
+/** Takes the group's members out of `instances`. */
+function groupOf(statement: Statement, instances: Set<Statement>, context: Context): Router[] {
+  const { report, checks } = context;
+  const { words, block } = statement;
+  const weights = statementNamed(block, "sync_group_tracking_weight", "global_tracking");
+  report.enter(statement, ...statementsNamed(block, "group"));
+  report.judge(weights, taken("The weights of all members count for the group."));
+
+  const members = entriesOf(block, "group").flatMap((entry) => {
+    const found = [...instances].filter((instance) => entry.words.includes(instance.words[1] ?? ""));
+    for (const instance of found) instances.delete(instance);
+    report.judge(
+      entry,
+      found.length > 0 ? taken("Its addresses move with the group.") : unneeded("There is no such instance."),
+    );
+    return found;
+  });
+
+  const routers = members.map((member) => instanceOf(member, context, weights !== undefined));
+  const [first] = routers;
+  if (first === undefined) return [];
+
+  for (const [at, { priority }] of routers.entries()) {
+    const says = `The group has the priority of ${first.name}, ${first.priority}.`;
+    if (priority !== first.priority) report.judge(statementNamed(members[at]?.block ?? [], "priority"), changed(says));
+  }
+
+  const tracks = [...checks.tracksOf(statement, true), ...routers.flatMap((router) => router.tracks)];
+  return [{ ...first, name: words[1] ?? "", addresses: routers.flatMap(({ addresses }) => addresses), tracks }];
+}
+
+/** `machine.scriptUser` is keepalived's default on that machine. */
+export function routersOf(statements: readonly Statement[], machine: CheckContext): Router[] {
+  const { report } = machine;
+  const globals = entriesOf(statements, "global_defs");
+  const user = statementNamed(globals, "script_user");
+  const device = statementNamed(globals, "default_interface");
+  report.enter(...statementsNamed(statements, "global_defs"));
+  report.judge(user, taken('This is "user" of the checks that name none.'));
+  report.judge(device, taken('This is "device" where an instance names no interface.'));
+
+  const checks = new Checks(statements, { ...machine, scriptUser: user?.words[1] ?? machine.scriptUser });
+  const context = { report, checks, defaultDevice: device?.words[1] ?? "eth0" };
+  const instances = new Set(statementsNamed(statements, "vrrp_instance"));
+  const groups = statementsNamed(statements, "vrrp_sync_group").flatMap((group) => groupOf(group, instances, context));
+
+  const single = [...instances].map((instance) => instanceOf(instance, context, true));
+  return [...groups, ...single].filter(({ addresses }) => addresses.length > 0);
+}
