@@ -22,6 +22,8 @@ export interface HaCf {
   readonly nodes: readonly string[];
   /** Nodes that are not in the file may join. */
   readonly mayJoin: boolean;
+  /** Without it, the daemons run the services of haresources themselves. */
+  readonly hasPacemaker: boolean;
   /** Lines with media that this transport does not support. */
   readonly unsupported: readonly string[];
 }
@@ -67,6 +69,7 @@ interface Draft {
   deadtime: number | undefined;
   initdead: number | undefined;
   mayJoin: boolean;
+  hasPacemaker: boolean;
   readonly media: Medium[];
   readonly nodes: string[];
   readonly unsupported: string[];
@@ -89,6 +92,10 @@ function parseLine(draft: Draft, keyword: string, args: readonly string[]): bool
     case "autojoin":
       draft.mayJoin = first !== "none";
       return ["none", "any", "other"].includes(first);
+    case "crm":
+    case "pacemaker":
+      draft.hasPacemaker = !/^(off|no|false|n|0|)$/i.test(first);
+      return true;
     case "ucast":
     case "bcast":
     case "mcast": {
@@ -105,7 +112,7 @@ function parseLine(draft: Draft, keyword: string, args: readonly string[]): bool
 /** Parses the file, or returns an error text. */
 export function readHaCf(file: string): HaCf | string {
   const unset = { port: undefined, keepalive: undefined, deadtime: undefined, initdead: undefined };
-  const draft: Draft = { ...unset, mayJoin: false, media: [], nodes: [], unsupported: [] };
+  const draft: Draft = { ...unset, mayJoin: false, hasPacemaker: false, media: [], nodes: [], unsupported: [] };
   for (const [index, line] of file.split("\n").entries()) {
     const [keyword = "", ...args] = line.replace(/#.*/, "").trim().split(/\s+/);
     if (!parseLine(draft, keyword, args)) return `line ${index + 1} is wrong: ${line.trim()}`;
@@ -122,6 +129,7 @@ export function readHaCf(file: string): HaCf | string {
     media: draft.media,
     nodes: [...new Set(draft.nodes)],
     mayJoin: draft.mayJoin,
+    hasPacemaker: draft.hasPacemaker,
     unsupported: draft.unsupported,
   };
 }

@@ -12,7 +12,7 @@ import { readHaCf } from "./ha-cf.ts";
 import { openMedia } from "./media.ts";
 import { Members, type MembersInput } from "./members.ts";
 import { complete, hexIn, type Message } from "./message.ts";
-import { newGeneration, otherNodes, readSettings, refuseNameCollisions } from "./settings.ts";
+import { newGeneration, otherNodes, readSettings, refuseHaresources, refuseNameCollisions } from "./settings.ts";
 
 /** Has no sequence number, so daemons neither acknowledge nor re-request it. */
 const SYSTOLE_TYPE = "NS_systole";
@@ -32,14 +32,15 @@ export default defineTransport({
   // With all headers and two long names, it still fits an MTU of 1,280.
   provides: { maxBytes: 900, ordered: false, views: false },
   async open(sink, { self, peers, params, fs, udp, log, state, sleep, signal }) {
-    refuseNameCollisions([self.id, ...peers.map(({ id }) => id)]);
+    const names = peers.map(({ id }) => id);
+    refuseNameCollisions([self.id, ...names]);
     const cf = await readSettings(fs, params.haCf, readHaCf);
+    await refuseHaresources(cf, [self.id, ...names], state, log.warn);
     const keys = await readSettings(fs, params.authkeys, readKeys);
     for (const line of cf.unsupported)
       log.warn(`"${line}" in ha.cf is not used: Systole knows ucast, bcast and mcast.`);
     const nowMs = (): number => performance.now();
     const origin = await newGeneration(self.id, state, nowMs());
-    const names = peers.map(({ id }) => id);
     const members = new Members({ ...cf, origin, nodes: otherNodes(cf, origin.name, names, log.warn) });
     const byName = new Map(peers.map((peer) => [peer.id.toLowerCase(), peer]));
     const countDrop = createDrops();

@@ -46,6 +46,24 @@ export function refuseNameCollisions(names: readonly string[]): void {
   );
 }
 
+/**
+ * A daemon without Pacemaker restarts itself, and stops its services, when any node returns from a partition. Nothing that this node sends can prevent
+ * that. Throws AgentError, unless the node has run before: an upgrade must not keep it from starting.
+ */
+export async function refuseHaresources(
+  { hasPacemaker, nodes }: HaCf,
+  members: readonly string[],
+  state: State,
+  warn: (line: string) => void,
+): Promise<void> {
+  const daemons = nodes.filter((name) => !members.some((member) => member.toLowerCase() === name));
+  if (hasPacemaker || daemons.length === 0) return;
+
+  const text = `ha.cf has no "pacemaker respawn", so Heartbeat on ${daemons.join(", ")} runs the services of haresources itself, and stops them whenever a node of Systole returns from a network failure. Use the transport udp, and remove the nodes of Systole from ha.cf.`;
+  if ((await state.get(GENERATION)) === undefined) throw new AgentError("arguments", text);
+  warn(text);
+}
+
 /** The nodes of ha.cf and those of Systole, which should be listed there too. */
 export function otherNodes(
   { nodes, mayJoin }: HaCf,

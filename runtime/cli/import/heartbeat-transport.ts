@@ -1,7 +1,7 @@
 // Import rules for `--transport heartbeat`, where Systole nodes join a running Heartbeat cluster.
 
 import { changed, stays, unsupported } from "./findings.ts";
-import type { HeartbeatSettings, Rule } from "./heartbeat-keys.ts";
+import { type HeartbeatSettings, isOff, type Rule } from "./heartbeat-keys.ts";
 
 const READ = stays("Systole reads this from ha.cf.");
 const UNSUPPORTED_MEDIUM = unsupported(
@@ -25,6 +25,14 @@ export const KEPT: Readonly<Record<string, Rule>> = {
 /** The last step in the report. */
 export const AS_MEMBER =
   "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/backends.md has all steps.";
+
+/** `manager`: the value of `crm` or `pacemaker`. */
+export function missingManager(manager: string | undefined): readonly string[] {
+  if (manager !== undefined && !isOff(manager)) return [];
+  return [
+    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/pacemaker.md.',
+  ];
+}
 
 /** Each network in ha.cf is a link, so none may be omitted. */
 export function missingLinks({ droppedLinks }: HeartbeatSettings): readonly string[] {

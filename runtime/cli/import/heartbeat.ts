@@ -5,7 +5,7 @@ import { type Finding, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { type HeartbeatSettings, heartbeatFindings, isOff } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
-import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-transport.ts";
+import { AS_MEMBER, KEPT, missingLinks, missingManager } from "./heartbeat-transport.ts";
 import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName } from "./node-file.ts";
@@ -49,7 +49,8 @@ export async function importHeartbeat(text: string, request: ImportRequest, loca
   const found = await heartbeatNodes(lines, request.node, local);
   const members = await findMembers(found, request.addresses, local);
   const settings = { ...timesOf(lines), nodes: members.nodes.length, droppedLinks: members.droppedLinks };
-  const missing = request.keepsTransport ? missingLinks(settings) : [];
+  const manager = lastValue(lines, "pacemaker") ?? lastValue(lines, "crm");
+  const missing = request.keepsTransport ? [...missingManager(manager), ...missingLinks(settings)] : [];
   const watchdog = lastValue(lines, "watchdog");
   const realTime = lastValue(lines, "realtime");
   const debug = lastValue(lines, "debug") ?? "0";

@@ -27,6 +27,7 @@ crm respawn
     deadtimeMs: 10_000,
     initdeadMs: 20_000,
     mayJoin: false,
+    hasPacemaker: true,
     media: [
       { type: "bcast", device: "eth0" },
       { type: "bcast", device: "eth1" },

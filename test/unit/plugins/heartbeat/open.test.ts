@@ -16,6 +16,7 @@ ucast eth0 192.0.2.1
 ucast eth0 192.0.2.2
 ucast eth0 192.0.2.3
 node a b c
+pacemaker respawn
 `;
 const FILES = { haCf: "/etc/ha.d/ha.cf", authkeys: "/etc/ha.d/authkeys" };
 
@@ -152,8 +153,24 @@ test("startup errors are reported with the remedy", async () => {
   );
 });
 
+test("a new node refuses to join daemons that run haresources, and one that has run before warns", async () => {
+  for (const manager of ["", "crm off"]) {
+    const world = worldOf(`bcast eth0\nnode a b c\n${manager}`);
+    const { udp, sent } = recorder();
+    await assert.rejects(openIn(world, udp), { code: "arguments", message: /haresources/ });
+    assert.deepEqual(sent, []);
+
+    // Without a daemon in the file, there is nobody to disturb.
+    await (await openIn(world, udp, undefined, ["B", "C"])).close();
+    assert.deepEqual(world.logged, []);
+
+    await (await openIn(world, udp)).close();
+    assert.match(world.logged.join(), /^warn .*haresources/);
+  }
+});
+
 test("unused settings and nodes missing from ha.cf are reported at startup", async () => {
-  const world = worldOf("bcast eth0\nserial /dev/ttyS0\nnode a c");
+  const world = worldOf("bcast eth0\nserial /dev/ttyS0\nnode a c\ncrm on");
   await (await openIn(world, recorder().udp)).close();
   assert.deepEqual(world.logged, [
     'warn "serial /dev/ttyS0" in ha.cf is not used: Systole knows ucast, bcast and mcast.',
