@@ -67,6 +67,7 @@ export const ERROR_CODES = {
   "backup-version": ["data", "The backup was written by a newer release."],
   // Control API
   "not-running": ["unavailable", "No node is running on this machine."],
+  "pacemaker-unreachable": ["unavailable", "Pacemaker is not installed on this machine, or does not respond."],
   "no-answer": ["unavailable", "The node did not respond in time."],
   "connection-lost": ["unavailable", "The connection to the node was closed."],
   "socket-permission": ["permission", "This user may not open the control socket."],
@@ -164,6 +165,7 @@ export const ERROR_CODES = {
   // Checks that print their own report
   unstartable: ["failed", "The service runs, but could not start again, so it was not restarted."],
   "not-ready": ["failed", "Some node cannot be fenced."],
+  "migration-blocked": ["failed", "The cluster cannot be migrated as it is."],
   "not-survived": ["failed", "The cluster would not survive the loss of some node."],
   "not-told": ["failed", "A test alert was not delivered."],
   findings: ["failed", "The health check found problems."],
@@ -269,6 +271,7 @@ export const WARNING_CODES = [
   "remote-in-group",
   "self-reference",
   "shared-plug",
+  "state-not-carried",
   "too-many-problems",
   "two-nodes",
   "unknown-option",

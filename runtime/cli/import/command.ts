@@ -9,7 +9,7 @@ import type { ImportFlags } from "./handlers.ts";
 import type { GivenAddresses } from "./members.ts";
 
 /** Parses `n1=192.0.2.1,198.51.100.1`. */
-function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAddresses {
+export function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAddresses {
   const [, name = "", list = ""] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   const addresses = list.split(",").filter((address) => address !== "");
   if (addresses.length === 0 || addresses.some((address) => isIP(address) === 0))

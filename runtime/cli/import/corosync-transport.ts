@@ -7,7 +7,7 @@ import { type Judgement, stays, taken } from "./findings.ts";
 import type { FoundCluster } from "./node-result.ts";
 
 /** Source: corosync.conf(5). */
-const CONSENSUS_PER_TOKEN = 1.2;
+export const CONSENSUS_PER_TOKEN = 1.2;
 
 /** These keys are imported as for any other transport. */
 const TRANSPORT_INDEPENDENT =

@@ -2,9 +2,13 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import type { CarriedState } from "../../client/cib/carried-state.ts";
+import type { Setting } from "../../client/cluster/settings.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
 import type { GivenAddresses } from "../import/members.ts";
+
+export type { CarriedAttribute, CarriedState, CarriedTicket } from "../../client/cib/carried-state.ts";
 
 const sbdSchema = Type.Object({
   /** Absent if this machine has no settings file. */
@@ -48,16 +52,15 @@ export const surveySchema = Type.Object({
 export type Survey = Static<typeof surveySchema>;
 export type SbdSettings = Survey["sbd"];
 
-/** What the operator has decided. All but `addresses` and `watchdog` must be the same on every node. */
+/** What the operator has decided. Every node must be given the same choices. */
 export interface Choices {
   readonly unfenced?: boolean;
   /** Resources to declare stateless. */
   readonly stateless?: readonly string[];
   /** The unfenced mode takes other resources too. */
   readonly force?: boolean;
-  readonly twoNode?: boolean;
-  /** Has the arbiter's token. */
-  readonly arbiter?: NonNullable<NonNullable<ConfigFile["quorum"]>["arbiter"]>;
+  /** Keys of node.json, such as `quorum.twoNode`. They may have the arbiter's token. */
+  readonly settings?: readonly Setting[];
   /** Enables watchdog fencing with this device. */
   readonly watchdog?: string;
   /** Corosync stays as the backend. */
@@ -75,25 +78,6 @@ export interface Finding {
 
 /** What makes a failover safe. `majority`: fencing is disabled, and a majority takes a lost node to be off. */
 export type FailoverMode = "fence-device" | "watchdog" | "watchdog-disk" | "unfenced" | "majority" | "none";
-
-/** The attributes of a <ticket_state>, without `id`. */
-export interface CarriedTicket {
-  readonly id: string;
-  readonly attributes: Readonly<Record<string, string>>;
-}
-
-/** A transient attribute. */
-export interface CarriedAttribute {
-  readonly node: string;
-  readonly name: string;
-  readonly value: string;
-}
-
-/** What the status section has that no probe finds again. */
-export interface CarriedState {
-  readonly tickets: readonly CarriedTicket[];
-  readonly attributes: readonly CarriedAttribute[];
-}
 
 /** A secret of the cluster, and the parameter whose file Pacemaker reads it from. */
 export interface CarriedSecret {

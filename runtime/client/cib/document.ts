@@ -18,6 +18,7 @@ import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { watch } from "../watch.ts";
+import { uncarriedProblems } from "./carried-state.ts";
 import { withLaterAgentWrites } from "./outdated.ts";
 
 /** The view is judged again within moments. If it takes longer, something else is missing. */
@@ -82,7 +83,11 @@ export async function replaceConfiguration(
       if (current === undefined) throw staleError(origin, version);
       return refuseUnusable(session, element, running, { force });
     },
-    warnings: [...keptWarning("the cluster maintains", kept), ...keptWarning("agents write", current?.kept ?? [])],
+    warnings: [
+      ...keptWarning("the cluster maintains", kept),
+      ...keptWarning("agents write", current?.kept ?? []),
+      ...uncarriedProblems(document, cib).map(({ text }) => text),
+    ],
     force,
     forceRemoval: force,
   });

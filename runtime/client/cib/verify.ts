@@ -22,6 +22,7 @@ import {
   SYSTEM_PATHS,
 } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
+import { uncarriedProblems } from "./carried-state.ts";
 
 type Exists = (path: string) => boolean;
 
@@ -94,7 +95,13 @@ export function environmentProblems(cib: Element, exists: Exists = existsSync): 
 }
 
 export async function verifyCib(cib: Element): Promise<Problem[]> {
-  return [...validateCib(cib), ...capacityProblems(cib), ...(await unusable(cib)), ...environmentProblems(cib)];
+  return [
+    ...validateCib(cib),
+    ...capacityProblems(cib),
+    ...(await unusable(cib)),
+    ...environmentProblems(cib),
+    ...uncarriedProblems(cib),
+  ];
 }
 
 /** Problems with the bundled plugins and with the agents of this machine. */

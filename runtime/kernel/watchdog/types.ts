@@ -89,3 +89,18 @@ export function deviceTimeoutMs(totalMs: number): number {
 export function leaseMs(totalMs: number, timeoutMs: number): number {
   return totalMs * (1 - 2 * CLOCK_DRIFT) - 2 * timeoutMs - DEVICE_SLACK_MS;
 }
+
+/** The lease must outlast the detection timeout by this factor, so that the others can form a view first. */
+const DETECTIONS_IN_LEASE = 3;
+
+export function isLeaseLongEnough(totalMs: number, timeoutMs: number, detectionTimeoutMs: number): boolean {
+  return leaseMs(totalMs, timeoutMs) >= DETECTIONS_IN_LEASE * detectionTimeoutMs;
+}
+
+/** The first time from `totalMs` on that leaves a long enough lease. The device takes no shorter timeout than `timeoutMs`. */
+export function leastTotalMs(totalMs: number, detectionTimeoutMs: number, timeoutMs = 0): number {
+  let leastMs = totalMs;
+  while (!isLeaseLongEnough(leastMs, Math.max(timeoutMs, deviceTimeoutMs(leastMs)), detectionTimeoutMs))
+    leastMs += 1_000;
+  return leastMs;
+}

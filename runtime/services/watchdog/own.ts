@@ -14,8 +14,9 @@ import { otherPartitionOf } from "../../kernel/quorum/other-partition.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import {
   deviceTimeoutMs,
+  isLeaseLongEnough,
   type LeaseStatus,
-  leaseMs,
+  leastTotalMs,
   type OtherPartition,
   type WatchdogDevice,
   type WatchdogOrder,
@@ -36,8 +37,6 @@ import { strandedNodes } from "./stranded.ts";
 
 const CHANGE_RETRY_MS = 1_000;
 const ARM_RETRY_MS = 60_000;
-/** The lease must outlast the detection timeout by this factor, so that the others can form a view first. */
-const DETECTIONS_IN_LEASE = 3;
 
 export interface OwnWatchdogConfig extends BugInjection {
   readonly self: NodeId;
@@ -94,15 +93,8 @@ export class OwnWatchdog {
 
   get #use(): WatchdogUse | undefined {
     const use = this.#configured;
-    return use?.isDerived === true ? { ...use, totalMs: this.#leastTotalMs(use.totalMs, this.#slowestMs) } : use;
-  }
-
-  /** The first time from `totalMs` on that leaves a long enough lease with this timeout of the device. */
-  #leastTotalMs(totalMs: number, timeoutMs: number): number {
-    const neededMs = DETECTIONS_IN_LEASE * this.#config.detectionTimeoutMs;
-    let leastMs = totalMs;
-    while (leaseMs(leastMs, Math.max(timeoutMs, deviceTimeoutMs(leastMs))) < neededMs) leastMs += 1_000;
-    return leastMs;
+    if (use?.isDerived !== true) return use;
+    return { ...use, totalMs: leastTotalMs(use.totalMs, this.#config.detectionTimeoutMs, this.#slowestMs) };
   }
 
   get isUsed(): boolean {
@@ -134,9 +126,9 @@ export class OwnWatchdog {
     if (this.#use === undefined || (this.#device !== undefined && "problem" in this.#device)) return undefined;
     const isArmedFor = this.#armedForMs === this.#use.totalMs;
     const timeoutMs = (isArmedFor ? this.#device?.timeoutMs : undefined) ?? deviceTimeoutMs(this.#use.totalMs);
-    const neededMs = DETECTIONS_IN_LEASE * this.#config.detectionTimeoutMs;
-    if (leaseMs(this.#use.totalMs, timeoutMs) >= neededMs) return undefined;
-    const leastMs = this.#leastTotalMs(this.#use.totalMs, timeoutMs);
+    const { detectionTimeoutMs } = this.#config;
+    if (isLeaseLongEnough(this.#use.totalMs, timeoutMs, detectionTimeoutMs)) return undefined;
+    const leastMs = leastTotalMs(this.#use.totalMs, detectionTimeoutMs, timeoutMs);
     return `The watchdog of ${this.#config.name} resets after ${timeoutMs / 1000} s at the earliest, so stonith-watchdog-timeout must be ${Math.ceil(leastMs / 1000)} s or more.`;
   }
 

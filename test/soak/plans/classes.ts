@@ -1,11 +1,11 @@
 // The classes of differences from the release's plan. Each is a test of both plans, so that no seed is excused by name.
 
+import type { PlanDifferences } from "../../../runtime/compat/plan-equivalence.ts";
 import { INFINITY } from "../../../runtime/model/values/score.ts";
 import type { Cluster, Colocation, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { verify } from "../../../runtime/services/scheduler/verify/verify.ts";
-import type { PlanDifferences } from "../../plan-equivalence.ts";
 import type { Outcome } from "./outcome.ts";
 
 /** Of the release's plan, only the actions that can run are compared. */

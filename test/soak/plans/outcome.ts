@@ -1,11 +1,11 @@
 // The effect of a plan on the services: what it changes, and what runs at its end.
 
+import { inRunningOrder, planSteps } from "../../../runtime/compat/plan-equivalence.ts";
 import { childNamed, type Element, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import type { Cluster } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import { type Change, Course, changesRole, isFence } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../../runtime/services/transition.ts";
-import { inRunningOrder, planSteps } from "../../plan-equivalence.ts";
 
 export interface Outcome {
   readonly graph: TransitionGraph;

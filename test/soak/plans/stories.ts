@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
+import { planSteps } from "../../../runtime/compat/plan-equivalence.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { executionDate } from "../../../runtime/services/scheduler/define/define.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
-import { planSteps } from "../../plan-equivalence.ts";
 import { randomCluster } from "./clusters.ts";
 import { Dice } from "./dice.ts";
 import { elect, strike } from "./faults.ts";

@@ -1,5 +1,6 @@
 // Judges this scheduler's plan for one moment against the release's.
 
+import { isEquivalent, planDifferences } from "../../../runtime/compat/plan-equivalence.ts";
 import { transitionElement } from "../../../runtime/compat/transition-xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
@@ -7,7 +8,6 @@ import { isFrozenPartition } from "../../../runtime/services/scheduler/observe/q
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { scheduleCluster } from "../../../runtime/services/scheduler/schedule.ts";
 import { lacksQuorum } from "../../../runtime/services/scheduler/verify/permissions.ts";
-import { isEquivalent, planDifferences } from "../../plan-equivalence.ts";
 import { classOf } from "./classes.ts";
 import { outcomeOf, runnablePart, withoutDeadActions } from "./outcome.ts";
 import type { Episode } from "./stories.ts";

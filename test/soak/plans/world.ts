@@ -1,5 +1,6 @@
 // A cluster's CIB over time, and what the controller and the agents write into it when a plan is executed.
 
+import { inRunningOrder, planSteps } from "../../../runtime/compat/plan-equivalence.ts";
 import { type FakeResult, withResult } from "../../../runtime/compat/simulate/history-edit.ts";
 import {
   editBelow,
@@ -20,7 +21,6 @@ import {
   withChildren,
 } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
-import { inRunningOrder, planSteps } from "../../plan-equivalence.ts";
 
 export interface World {
   cib: Element;

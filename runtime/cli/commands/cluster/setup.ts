@@ -102,7 +102,7 @@ async function tokenText(io: CliIo, argument: string | undefined, file: string |
   return file === undefined && source !== "-" ? source : readTokenFile(io, source);
 }
 
-async function readTokenFile(io: CliIo, source: string): Promise<string> {
+export async function readTokenFile(io: CliIo, source: string): Promise<string> {
   try {
     const bytes =
       source === "-" ? await io.readStdin(MAX_CREDENTIAL_BYTES) : readFileBounded(source, MAX_CREDENTIAL_BYTES);

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Element, element } from "../../runtime/kernel/cib/element.ts";
-import { isEquivalent, planDifferences } from "../plan-equivalence.ts";
+import { isEquivalent, planDifferences } from "../../../runtime/compat/plan-equivalence.ts";
+import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 
 /** Each action is [RESOURCE to start or "pseudo", ...the positions of its inputs]. */
 function graph(...actions: readonly (readonly [string, ...number[]])[]): Element {

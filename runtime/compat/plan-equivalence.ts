@@ -1,6 +1,6 @@
 // Compares two plans by what agents and machines would experience. Pseudo-actions, priorities and the numbers of anonymous instances do not count.
 
-import { childNamed, childrenNamed, type Element } from "../runtime/kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 
 /** Operations are written "OPERATION RESOURCE on NODE"; missing and extra ones are followed by their attributes. */
 export interface PlanDifferences {

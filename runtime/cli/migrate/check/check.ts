@@ -1,0 +1,166 @@
+// Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when each node is lost.
+
+import { readServices, type Services } from "../../../client/what-if/services.ts";
+import { someNames } from "../../../client/what-if/wording.ts";
+import type { Simulation } from "../../../compat/simulate/report.ts";
+import { parseXml } from "../../../compat/xml.ts";
+import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import { md5Hex } from "../../../os/md5.ts";
+import { localZone } from "../../../os/time-zone.ts";
+import { readCluster } from "../../../services/scheduler/read.ts";
+import { withoutPasswords } from "../convert/convert.ts";
+import { Draft } from "../convert/draft.ts";
+import { surveyedCorosync } from "../convert/node-file.ts";
+import { clusterNodes } from "../convert/state.ts";
+import { surveyedCib } from "../source/survey.ts";
+import {
+  blocking,
+  type Conversion,
+  difference,
+  type FailoverMode,
+  type Finding,
+  isBlocking,
+  note,
+  type Survey,
+} from "../types.ts";
+import { behaviourDifferences } from "./behaviour.ts";
+import { type FailoverInput, type FailoverVerdict, failoverVerdict } from "./failover.ts";
+import {
+  comparePlans,
+  type PacemakerPlanner,
+  type PlanDifference,
+  planWithPacemaker,
+  planWithSystole,
+} from "./plans.ts";
+
+export interface PlanComparison {
+  /** Systole's plan, such as "Move web (n1 -> n2)". */
+  readonly actions: readonly string[];
+  /** Absent if Pacemaker made no plan; a finding says why. */
+  readonly differences?: readonly PlanDifference[];
+}
+
+export interface LossReport extends FailoverVerdict, PlanComparison {
+  readonly node: string;
+  /** The services that run, or are promoted, now but not afterwards, even if the failover works. */
+  readonly down: readonly string[];
+}
+
+/** As `systole migrate check --json` prints it. It has no secrets. */
+export interface CheckReport {
+  readonly canMigrate: boolean;
+  /** All but the CIB was seen only on this node. */
+  readonly node: string;
+  readonly nodes: readonly string[];
+  readonly mode: FailoverMode;
+  readonly findings: readonly Finding[];
+  /** Without maintenance, and without a loss. */
+  readonly now: PlanComparison;
+  readonly losses: readonly LossReport[];
+}
+
+interface Trial extends PlanComparison {
+  readonly simulation: Simulation;
+  readonly findings: readonly Finding[];
+}
+
+function withoutMaintenance(cib: Element, epochMs: number): Element {
+  const draft = new Draft(cib, epochMs);
+  draft.setProperty("maintenance-mode", undefined);
+  return withChildren(cib, [...draft.cib.children, ...childrenNamed(cib, "status")]);
+}
+
+function servicesIn(cib: Element, epochMs: number): Services {
+  const nowEpochSeconds = Math.floor(epochMs / 1_000);
+  return readServices(readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone }));
+}
+
+function lostServices(before: Services, after: Services): string[] {
+  return [...before.values()]
+    .filter(({ id, running, promoted }) => {
+      const then = after.get(id);
+      return (running.size > 0 && !then?.running.size) || (promoted.size > 0 && !then?.promoted.size);
+    })
+    .map(({ id }) => id);
+}
+
+async function tryPlans(cib: Element, lost: string | undefined, epochMs: number, planner: PacemakerPlanner) {
+  const simulation = planWithSystole(cib, lost, epochMs);
+  const actions = (simulation.schedule?.summary ?? [])
+    .filter(({ verb, blocked }) => verb !== "Leave" && !blocked)
+    .map(({ verb, subject, detail }) => `${verb} ${subject}${detail === "" ? "" : ` (${detail})`}`);
+  try {
+    const differences = comparePlans(await planner(cib, lost), parseXml(simulation.graphXml()));
+    return { simulation, actions, differences, findings: [] } satisfies Trial;
+  } catch (error) {
+    if (!(error instanceof SystoleError)) throw error;
+    const findings = [difference("plans-not-compared", `The plans were not compared: ${error.message}`)];
+    return { simulation, actions, findings } satisfies Trial;
+  }
+}
+
+/** The migration ends maintenance only if nothing then happens to a service. */
+function presentFindings({ simulation: { schedule } }: Trial, services: Services, { wasInMaintenance }: Conversion) {
+  const isService = (subject: string): boolean => services.has(subject) || services.has(subject.replace(/:\d+$/, ""));
+  const touched = (schedule?.summary ?? [])
+    .filter(({ verb, subject, blocked }) => verb !== "Leave" && !blocked && isService(subject))
+    .map(({ verb, subject }) => `${verb.toLowerCase()} ${subject}`);
+  const problems = (schedule?.problems ?? []).map(({ code, text }) => note(code, text));
+  if (touched.length === 0) return problems;
+
+  const plan = `Out of maintenance, Systole would ${someNames(touched)}.`;
+  const remedy = "Wait until Pacemaker is idle. If Pacemaker does not plan the same, adapt the constraints.";
+  return [wasInMaintenance ? difference("not-idle", plan) : blocking("not-idle", `${plan} ${remedy}`), ...problems];
+}
+
+function failoverInput(survey: Survey, conversion: Conversion, surveyed: Element): FailoverInput | undefined {
+  const { nodeFile } = conversion;
+  const { moment } = new Draft(surveyed, survey.epochMs);
+  return nodeFile && { conversion, nodeFile, corosync: surveyedCorosync(survey), surveyed, moment };
+}
+
+function shown({ actions, differences }: Trial): PlanComparison {
+  return differences === undefined ? { actions } : { actions, differences };
+}
+
+export async function checkMigration(
+  survey: Survey,
+  conversion: Conversion,
+  planner: PacemakerPlanner = planWithPacemaker,
+): Promise<CheckReport> {
+  const { epochMs } = survey;
+  const cib = withoutMaintenance(surveyedCib(survey), epochMs);
+  const nodes = clusterNodes(cib).map(({ name }) => name);
+  const services = servicesIn(cib, epochMs);
+  const input = failoverInput(survey, conversion, cib);
+
+  const now: Trial = await tryPlans(cib, undefined, epochMs, planner);
+  const findings = [...conversion.findings, ...now.findings, ...presentFindings(now, services, conversion)];
+  if (input !== undefined) findings.push(...behaviourDifferences(input));
+
+  const losses: LossReport[] = [];
+  for (const node of nodes.length > 1 ? nodes : []) {
+    const trial: Trial = await tryPlans(cib, node, epochMs, planner);
+    const verdict = input ? failoverVerdict(input, node) : { canFailOver: false, text: "The nodes are not known." };
+    const down = lostServices(services, servicesIn(trial.simulation.after, epochMs));
+    losses.push({ node, ...verdict, down, ...shown(trial) });
+
+    findings.push(...trial.findings);
+    // Without a mode, the conversion has said what is missing.
+    if (!verdict.canFailOver && conversion.mode !== "none")
+      findings.push(blocking("no-failover", `If ${node} is lost, nothing fails over. ${verdict.text}`));
+  }
+
+  const distinct = [...new Map(withoutPasswords(findings, cib).map((one) => [one.text, one])).values()];
+  const { node } = survey;
+  return {
+    canMigrate: !distinct.some(isBlocking),
+    node,
+    nodes,
+    mode: conversion.mode,
+    findings: distinct,
+    now: shown(now),
+    losses,
+  };
+}

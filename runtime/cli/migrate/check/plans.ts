@@ -1,0 +1,87 @@
+// Asks both schedulers for their plans on one CIB, and compares them.
+
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { planDifferences } from "../../../compat/plan-equivalence.ts";
+import { type Simulation, simulate } from "../../../compat/simulate/report.ts";
+import { formatXml, parseXml } from "../../../compat/xml.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import { md5Hex } from "../../../os/md5.ts";
+import { localZone } from "../../../os/time-zone.ts";
+import { runPacemakerTool } from "../source/pacemaker-tools.ts";
+
+/** Resolves with a <transition_graph>. @throws SystoleError */
+export type PacemakerPlanner = (cib: Element, lost: string | undefined) => Promise<Element>;
+
+export const planWithPacemaker: PacemakerPlanner = async (cib, lost) => {
+  // Only its owner can read it: a graph has the parameters of resources.
+  const directory = await mkdtemp(join(tmpdir(), "systole-plan-"));
+  try {
+    const graph = join(directory, "graph.xml");
+    const args = ["--xml-pipe", "--run", "--save-graph", graph, ...(lost === undefined ? [] : ["--node-fail", lost])];
+    const env = { CIB_shadow_dir: directory };
+    const { code } = await runPacemakerTool("crm_simulate", args, { input: formatXml(cib), env });
+    if (code !== 0) throw new SystoleError("pacemaker-unreachable", `crm_simulate ended with exit code ${code}.`);
+    return parseXml(await readFile(graph, "utf8"));
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+};
+
+/** Also plays the plan, so that `after` shows where the services end up. */
+export function planWithSystole(cib: Element, lost: string | undefined, epochMs: number): Simulation {
+  const tickets = { ticketsGranted: [], ticketsRevoked: [], ticketsStandby: [], ticketsActivated: [] };
+  const nodes = { nodesUp: [], nodesDown: [], nodesFailed: lost === undefined ? [] : [lost] };
+  return simulate(cib, {
+    clockEpochSeconds: Math.floor(epochMs / 1_000),
+    md5Hex,
+    timeZone: localZone,
+    injections: { ...nodes, ...tickets, operations: [] },
+    plan: true,
+    run: true,
+    quiet: true,
+  });
+}
+
+export interface PlanDifference {
+  readonly code: "only-pacemaker" | "only-systole" | "attributes" | "order" | "deadlock" | "slower";
+  /** It names no value of a parameter. */
+  readonly text: string;
+}
+
+/** Without the attributes, which may be passwords. */
+function brief(operation: string): string {
+  return operation.slice(0, operation.indexOf(" (")).replace(" - on ", " of ");
+}
+
+function differingMeta(one: string, other: string): string[] {
+  const [first = [], second = []] = [one, other].map(
+    (text): string[] => text.match(/(?<=[( ])CRM_meta_\w+=[^ )]*/g) ?? [],
+  );
+  const differing = [...first, ...second].filter((pair) => !first.includes(pair) || !second.includes(pair));
+  return [...new Set(differing.map((pair) => pair.slice("CRM_meta_".length, pair.indexOf("="))))];
+}
+
+export function comparePlans(ofPacemaker: Element, ofSystole: Element): PlanDifference[] {
+  const { missing, extra, unordered, deadlock, slower } = planDifferences(ofPacemaker, ofSystole);
+  const unmatched = [...extra];
+
+  const operations = missing.map((operation): PlanDifference => {
+    const at = unmatched.findIndex((other) => brief(other) === brief(operation));
+    const [counterpart] = at < 0 ? [] : unmatched.splice(at, 1);
+    if (counterpart === undefined) return { code: "only-pacemaker", text: `Only Pacemaker plans: ${brief(operation)}` };
+    const names = differingMeta(operation, counterpart).join(", ") || "parameters";
+    return { code: "attributes", text: `Both plan ${brief(operation)}, but differ in: ${names}` };
+  });
+  const listed = (code: PlanDifference["code"], lead: string, items: readonly string[]): PlanDifference[] =>
+    [...new Set(items)].map((item) => ({ code, text: `${lead}: ${item}` }));
+  return [
+    ...operations,
+    ...listed("only-systole", "Only Systole plans", unmatched.map(brief)),
+    ...listed("order", "Only Pacemaker orders", unordered),
+    ...listed("deadlock", "Systole's plan cannot finish", deadlock),
+    ...listed("slower", "Only Systole orders", slower),
+  ];
+}

@@ -1,0 +1,106 @@
+// Converts the CIB of a running Systole cluster to what Pacemaker needs to take it back.
+
+import { carriedState } from "../../../client/cib/carried-state.ts";
+import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
+import { propertiesOf } from "../../../model/cib/properties.ts";
+import { primitivesIn } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { KINDS } from "../../../model/plugin-kinds.ts";
+import { RECORD_PREFIX } from "../../../model/records/safety-state.ts";
+import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
+import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
+import { surveyedCib } from "../source/survey.ts";
+import { type BackConversion, blocking, difference, note, type Survey } from "../types.ts";
+import { Draft } from "./draft.ts";
+import { convertSecretsBack } from "./secrets.ts";
+import { clusterNodes } from "./state.ts";
+import { isSbdDevice, propertyText, WATCHDOG_TIMEOUT } from "./watchdog.ts";
+
+/** Exported agents still read their shared records. */
+function isOwnRecord({ name, attributes }: Element): boolean {
+  const pairName = attributes["name"] ?? "";
+  return name === "nvpair" && pairName.startsWith("systole-") && !pairName.startsWith(RECORD_PREFIX);
+}
+
+function dropOwnRecords(draft: Draft): void {
+  const isOwnSet = ({ name, attributes, children }: Element): boolean =>
+    /_(attributes|set)$/.test(name) && children.length === 0 && attributes["id"]?.startsWith("systole-") === true;
+  draft.rewrite((one) => (isOwnRecord(one) || isOwnSet(one) ? undefined : one));
+}
+
+/** A device that the migration added has no counterpart: for diskless fencing, Pacemaker needs only the property. */
+function restoreSbd(draft: Draft, before: Element): void {
+  const hadWatchdog = watchdogUse(draft.cib, draft.moment) !== undefined;
+  const originals = primitivesIn(configSection(before, "resources")).filter(isSbdDevice);
+  const dropped = new Set<string | undefined>();
+  draft.rewrite((one) => {
+    const { id, type, rsc } = one.attributes;
+    if (one.name === "rsc_location" && dropped.has(rsc ?? "")) return undefined;
+    if (one.name !== "primitive" || type !== WATCHDOG) return one;
+    const original = originals.find(({ attributes }) => attributes["id"] === id);
+    if (original === undefined) dropped.add(id);
+    return original;
+  });
+  if (!hadWatchdog) return;
+
+  const former = propertiesOf(before, draft.moment);
+  for (const name of [WATCHDOG_TIMEOUT, "no-quorum-policy"]) draft.setProperty(name, propertyText(former, name));
+  if (former.fencingEnabled && (former.watchdogsFence || originals.length > 0)) {
+    draft.report(note("sbd", "Pacemaker fences by sbd again, with the settings that it had."));
+    return;
+  }
+
+  const hasDevice = configuredPrimitives(draft.cib).some(isFenceDevice);
+  if (!hasDevice) draft.setProperty("stonith-enabled", "false");
+  const rest = hasDevice ? "Only the other fence devices remain." : "Fencing is disabled again.";
+  draft.report(difference("watchdog-dropped", `Pacemaker was not set up for watchdog fencing. ${rest}`));
+}
+
+function checkPlugins(draft: Draft): void {
+  for (const { id, config } of configuredPrimitives(draft.cib)) {
+    const device = KINDS["fence-device"].usedBy(config);
+    if (device === undefined) continue;
+    const text = `The fence device ${id} is a plugin of Systole. Install it as a fence agent on each node with "systole export fence ${device} /usr/sbin", and replace ${id} by a device of that agent.`;
+    draft.report(blocking("device-plugin", text));
+  }
+  for (const alert of childrenNamed(configSection(draft.cib, "alerts"), "alert")) {
+    const text = `The alert ${alert.attributes["id"]} is a plugin of Systole. Replace it by a program, or delete it.`;
+    if (KINDS.alert.usedBy(alert) !== undefined) draft.report(blocking("alert-plugin", text));
+  }
+}
+
+function checkNodes(draft: Draft, before: Element): void {
+  const [now, then] = [draft.cib, before].map((cib) =>
+    clusterNodes(cib)
+      .map(({ id, name }) => `${name} (id ${id})`)
+      .sort()
+      .join(", "),
+  );
+  const text = `The cluster has the nodes ${now}, but Corosync was set up for ${then}. Move back by hand: docs/pacemaker.md.`;
+  if (now !== then) draft.report(blocking("nodes-differ", text));
+}
+
+/** `cib`: with its status, and without redactions. `survey`: of the Pacemaker cluster that it was migrated from. */
+export function convertBack(cib: Element, survey: Survey, epochMs = Date.now()): BackConversion {
+  const before = surveyedCib(survey);
+  const draft = new Draft(cib, epochMs);
+  const wasInMaintenance = draft.properties.maintenance;
+
+  restoreSbd(draft, before);
+  dropOwnRecords(draft);
+  const secrets = convertSecretsBack(draft);
+  checkPlugins(draft);
+  checkNodes(draft, before);
+  draft.setProperty("maintenance-mode", "true");
+
+  const agents = configuredPrimitives(draft.cib).flatMap(({ config }) => KINDS["resource-agent"].usedBy(config) ?? []);
+  return {
+    ...carriedState(cib),
+    // Pacemaker accepts no schema or feature set that is newer than its own.
+    cib: withChildren(before, draft.cib.children),
+    secrets,
+    agents: [...new Set(agents)].sort(),
+    wasInMaintenance,
+    findings: draft.findings,
+  };
+}

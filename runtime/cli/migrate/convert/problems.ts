@@ -1,0 +1,53 @@
+// Judges what `cib verify` has found on this machine: what would not run or not fence blocks the migration.
+
+import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { isTrue } from "../../../model/values/text.ts";
+import { WATCHDOG } from "../../../model/watchdog.ts";
+import { ALERT_DIRECTORIES } from "../../../node/config/config.ts";
+import { needsPacemaker } from "../../../plugin-host/describing.ts";
+import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
+import { blocking, type Choices, type Finding, note, type Survey } from "../types.ts";
+import type { Draft } from "./draft.ts";
+
+type Problem = Survey["problems"][number];
+
+/** The conversion deals with these. */
+const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device"]);
+const MISSING: ReadonlySet<string> = new Set(["plugin-missing", "program-missing"]);
+const NOT_INSTALLED = "5";
+
+/** False for a resource that Pacemaker keeps off this node, or has found not to be installed on it. */
+function runsOn(cib: Element, node: string, id: string): boolean {
+  const histories = childNamed(childNamed(findNodeState(cib, node), "lrm"), "lrm_resources")?.children ?? [];
+  return histories
+    .filter(({ attributes }) => attributes["id"]?.replace(/:\d+$/, "") === id)
+    .some(({ children }) => children.some(({ attributes }) => attributes["rc-code"] !== NOT_INSTALLED));
+}
+
+export function problemFindings(draft: Draft, survey: Survey, surveyed: Element, choices: Choices): Finding[] {
+  const primitives = new Map(configuredPrimitives(draft.cib).map((primitive) => [primitive.id, primitive]));
+
+  const judge = ({ severity, code, element, id = "", text }: Problem): Finding[] => {
+    const primitive = element === "primitive" ? primitives.get(id) : undefined;
+    const agent = primitive?.config.attributes ?? {};
+    const isAllowedNow = element === "alert" && text.includes(ALERT_DIRECTORIES.join(", "));
+    if (CONVERTED.has(code) || element === "acls" || agent["type"] === WATCHDOG || isAllowedNow) return [];
+
+    const named = id === "" ? text : `${id}: ${text}`;
+    if (needsPacemaker(agent) !== undefined && needsPacemaker(agent, "corosync") === undefined)
+      return choices.keepsCorosync ? [] : [blocking(code, `${named} Add --transport corosync.`)];
+
+    const isNeeded = primitive !== undefined && (isFenceDevice(primitive) || runsOn(surveyed, survey.node, id));
+    const blocks = severity === "error" || code === "agent-unsupported" || (MISSING.has(code) && isNeeded);
+    return [blocks ? blocking(code, named) : note(code, named)];
+  };
+  return [...survey.problems.flatMap(judge), ...aclFindings(draft)];
+}
+
+function aclFindings({ properties }: Draft): Finding[] {
+  if (!isTrue(properties.values.get("enable-acl"))) return [];
+  const text =
+    'ACLs are in force, and Systole does not obey them. Put their users into the group "systole" or "systole-admin" (docs/access.md), and set enable-acl to false.';
+  return [blocking("acls", text)];
+}

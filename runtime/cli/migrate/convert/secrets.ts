@@ -1,0 +1,70 @@
+// Converts between Pacemaker's secrets (`lrm://`, a file for each parameter) and the secrets of the cluster.
+
+import { pacemakerSecretName } from "../../../client/pacemaker-secrets.ts";
+import { childrenNamed, type Element, withAttributes } from "../../../kernel/cib/element.ts";
+import { mapChildren } from "../../../model/cib/sections.ts";
+import { referencedSecret, secretReference } from "../../../model/records/cluster-secrets.ts";
+import { isSecretReference, PACEMAKER_SECRET } from "../../../model/secrets.ts";
+import { blocking, type CarriedSecret, note, type Survey } from "../types.ts";
+import type { Draft } from "./draft.ts";
+
+function descendants(parent: Element): Element[] {
+  return parent.children.flatMap((child) => [child, ...descendants(child)]);
+}
+
+/** Changes the values of the parameters that only one primitive has. Pacemaker reads a shared one from another file for each resource. */
+function mapOwnParameters(draft: Draft, change: (resource: string, parameter: string, value: string) => string): void {
+  const shared = new Set(descendants(draft.cib).flatMap(({ attributes }) => attributes["id-ref"] ?? []));
+  const isOwn = ({ attributes }: Element): boolean => !shared.has(attributes["id"] ?? "");
+
+  draft.rewrite((owner) => {
+    if (owner.name !== "primitive") return owner;
+    const changePair = (pair: Element): Element => {
+      const { name, value } = pair.attributes;
+      if (name === undefined || value === undefined || !isOwn(pair)) return pair;
+      return withAttributes(pair, { value: change(owner.attributes["id"] ?? "", name, value) });
+    };
+    const sets = childrenNamed(owner, "instance_attributes").filter(isOwn);
+    return mapChildren(owner, (child) => (sets.includes(child) ? mapChildren(child, changePair) : child));
+  });
+}
+
+/** The cluster distributes its secrets to new nodes, and they outlive Pacemaker's package. */
+export function convertSecrets(draft: Draft, survey: Survey): CarriedSecret[] {
+  const secrets = new Map<string, CarriedSecret>();
+  mapOwnParameters(draft, (resource, parameter, value) => {
+    if (value !== PACEMAKER_SECRET) return value;
+    const name = pacemakerSecretName({ resource, parameter });
+    secrets.set(name, { name, resource, parameter });
+    return secretReference(name);
+  });
+
+  for (const { resource, parameter, problem } of survey.secrets) {
+    const name = pacemakerSecretName({ resource, parameter });
+    const fate = secrets.has(name) ? `becomes the secret ${name}` : "stays in Pacemaker's file on each node";
+    const subject = `The parameter ${parameter} of ${resource}`;
+    const missing = `${subject} has no usable secret: ${problem}`;
+    draft.report(problem === undefined ? note("secret", `${subject} ${fate}.`) : blocking("secret-missing", missing));
+  }
+  return [...secrets.values()];
+}
+
+export function convertSecretsBack(draft: Draft): CarriedSecret[] {
+  const secrets = new Map<string, CarriedSecret>();
+  mapOwnParameters(draft, (resource, parameter, value) => {
+    const name = referencedSecret(value);
+    const key = `${resource}/${parameter}`;
+    // A parameter has one file, whatever its rules.
+    if (name === undefined || (secrets.get(key)?.name ?? name) !== name) return value;
+    secrets.set(key, { name, resource, parameter });
+    return PACEMAKER_SECRET;
+  });
+
+  for (const { attributes } of descendants(draft.cib)) {
+    const { id, value = "" } = attributes;
+    if (value === PACEMAKER_SECRET || !isSecretReference(value)) continue;
+    const text = `Pacemaker would pass on ${value} in ${id} as it is. Make it a secret of the cluster in one resource's own parameter, or write its value.`;
+    draft.report(blocking("secret-reference", text));
+  }
+  return [...secrets.values()];
+}

@@ -1,0 +1,141 @@
+// Converts fencing by the daemon sbd, with or without a disk, to Systole's device `watchdog`.
+
+import { childrenNamed, type Element, element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import { leastTotalMs } from "../../../kernel/watchdog/types.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { type Properties, propertyNames } from "../../../model/cib/properties.ts";
+import { type ConfiguredResource, fenceDevicesOf, isDisabled, readParameters } from "../../../model/cib/resources.ts";
+import { RESOURCES } from "../../../model/cib/sections.ts";
+import { freshId, idMaker, plan } from "../../../model/edits/plan.ts";
+import { isNegative } from "../../../model/values/duration.ts";
+import { IMPLICIT_WATCHDOG, PACEMAKER_WATCHDOG, WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
+import { diskList } from "../source/sbd.ts";
+import { blocking, type Choices, difference, note, type SbdSettings } from "../types.ts";
+import type { Draft } from "./draft.ts";
+
+export const WATCHDOG_TIMEOUT = "stonith-watchdog-timeout";
+
+/** By the type of a device that sends messages through sbd's disks: its parameter for them. */
+const DISK_PARAMETERS: ReadonlyMap<string, string> = new Map([
+  ["fence_sbd", "devices"],
+  ["external/sbd", "sbd_device"],
+]);
+/** The others address the agent that is replaced. */
+const KEPT_PARAMETERS = ["pcmk_host_list", "pcmk_delay_base", "pcmk_delay_max"];
+
+export function isSbdDevice({ name, attributes: { class: agentClass, type = "" } }: Element): boolean {
+  return name === "primitive" && agentClass === "stonith" && (DISK_PARAMETERS.has(type) || type === PACEMAKER_WATCHDOG);
+}
+
+/** The text of a property, under whichever of its names it is set. */
+export function propertyText({ values }: Properties, name: string): string | undefined {
+  return propertyNames(name).flatMap((alias) => values.get(alias) ?? [])[0];
+}
+
+/** 0 without diskless fencing. Source: Pacemaker Explained; a negative value stands for twice the watchdog's timeout. */
+function disklessTimeoutMs(properties: Properties, sbd: SbdSettings): number {
+  const isDerived = isNegative(propertyText(properties, WATCHDOG_TIMEOUT));
+  return isDerived ? 2 * sbd.watchdogTimeoutMs : properties.watchdogTimeoutMs;
+}
+
+function parametersOf(draft: Draft, device: ConfiguredResource): ReadonlyMap<string, string> {
+  return readParameters(device, configurationAt(draft.cib, draft.moment).input);
+}
+
+function disksOf(draft: Draft, device: ConfiguredResource, sbd: SbdSettings): readonly string[] {
+  const parameter = DISK_PARAMETERS.get(device.config.attributes["type"] ?? "");
+  if (parameter === undefined) return [];
+  const own = diskList(parametersOf(draft, device).get(parameter));
+  return own.length > 0 ? own : sbd.disks;
+}
+
+/** The device keeps its id, so that constraints and fencing levels still name it. */
+function replaceDevice(draft: Draft, device: ConfiguredResource, disk: string | undefined): void {
+  const newId = idMaker(draft.cib);
+  const kept = [...parametersOf(draft, device)].filter(([name]) => KEPT_PARAMETERS.includes(name));
+  const pairs = [...(disk === undefined ? [] : [["disk", disk]]), ...kept].map(([name, value]) =>
+    element("nvpair", { id: newId(`${device.id}-${name}`), name, value }),
+  );
+  const set = element("instance_attributes", { id: newId(`${device.id}-parameters`) }, pairs);
+
+  draft.rewrite((one) => {
+    if (!isSbdDevice(one) || one.attributes["id"] !== device.id) return one;
+    const others = one.children.filter((child) => !childrenNamed(one, "instance_attributes").includes(child));
+    return withChildren(withAttributes(one, { type: WATCHDOG }), pairs.length > 0 ? [set, ...others] : others);
+  });
+}
+
+function replaceSbdDevices(draft: Draft, sbd: SbdSettings): void {
+  const devices = fenceDevicesOf(configurationAt(draft.cib, draft.moment)).filter(({ config }) => isSbdDevice(config));
+  const withDisks = devices.filter(({ config }) => config.attributes["type"] !== PACEMAKER_WATCHDOG);
+  const lists = withDisks.filter((device) => !isDisabled(device)).map((device) => disksOf(draft, device, sbd));
+  const [disk, ...others] = (lists[0] ?? []).filter((one) => lists.every((list) => list.includes(one)));
+
+  if (lists.length > 0 && disk === undefined) {
+    const ids = withDisks.map(({ id }) => id).join(", ");
+    draft.report(blocking("sbd-disk-unknown", `No disk is known that all of ${ids} use. Name it in their parameters.`));
+  }
+  if (others.length > 0) {
+    const text = `Systole uses one disk, ${disk}, and not ${others.join(", ")}. While that disk cannot be read, no node can be fenced through it.`;
+    draft.report(difference("sbd-one-disk", text));
+  }
+  for (const device of devices) {
+    replaceDevice(draft, device, disk ?? disksOf(draft, device, sbd)[0]);
+    const through = disk === undefined ? "" : `, with the disk ${disk}`;
+    const text = `The fence device ${device.id} (${device.config.attributes["type"]}) becomes a device watchdog${through}.`;
+    draft.report(note("sbd-device", text));
+  }
+}
+
+function addDevice(draft: Draft): void {
+  const id = freshId(draft.cib, IMPLICIT_WATCHDOG);
+  const device = element("primitive", { id, class: "stonith", type: WATCHDOG });
+  draft.edit(plan([{ edit: "put", parent: RESOURCES, element: device }], ""));
+  draft.report(note("watchdog-device", `The new fence device ${id} stands for the watchdogs of all nodes.`));
+}
+
+function convertTimeout(draft: Draft, fromMs: number, detectionTimeoutMs: number): void {
+  const totalMs = leastTotalMs(fromMs, detectionTimeoutMs);
+  const seconds = Math.ceil(totalMs / 1_000);
+  if (totalMs !== draft.properties.watchdogTimeoutMs) draft.setProperty(WATCHDOG_TIMEOUT, `${seconds}s`);
+
+  const text = `A lost node counts as reset by its watchdog after ${seconds} s.`;
+  const why = `${WATCHDOG_TIMEOUT} is raised from ${fromMs / 1_000} s, which is too short for a detection timeout of ${detectionTimeoutMs} ms. A shorter --detection-timeout allows less.`;
+  draft.report(totalMs > fromMs ? difference("watchdog-timeout", `${text} ${why}`) : note("watchdog-timeout", text));
+}
+
+/** Returns this node's watchdog device if the converted cluster fences by watchdog. */
+export function convertWatchdog(
+  draft: Draft,
+  sbd: SbdSettings,
+  choices: Choices,
+  detectionTimeoutMs: number,
+): string | undefined {
+  const disklessMs = disklessTimeoutMs(draft.properties, sbd);
+  // Pacemaker sets it while sbd runs, and nothing here would keep it true.
+  draft.setProperty("have-watchdog", undefined);
+  if (choices.watchdog !== undefined) draft.setProperty("stonith-enabled", "true");
+  replaceSbdDevices(draft, sbd);
+
+  const hasDevice = fenceDevicesOf(configurationAt(draft.cib, draft.moment)).some(
+    ({ config }) => config.attributes["type"] === WATCHDOG,
+  );
+  if (draft.properties.fencingEnabled && !hasDevice && (disklessMs > 0 || choices.watchdog !== undefined))
+    addDevice(draft);
+
+  const use = watchdogUse(draft.cib, draft.moment);
+  if (use === undefined) {
+    const text = "sbd runs, but the cluster does not fence by it. Without sbd, nothing resets a node that hangs.";
+    if (sbd.isRunning) draft.report(difference("sbd-unused", `${text} --watchdog DEVICE enables watchdog fencing.`));
+    return undefined;
+  }
+  convertTimeout(draft, disklessMs || use.totalMs, detectionTimeoutMs);
+
+  const device = choices.watchdog ?? sbd.watchdogDevice;
+  if (device === "/dev/null") {
+    const text = "sbd runs without a watchdog. Load a driver such as softdog, and add --watchdog /dev/watchdog.";
+    draft.report(blocking("watchdog-missing", text));
+  }
+  draft.report(note("watchdog", `Systole feeds ${device} itself. The daemon sbd must stay disabled.`));
+  return device;
+}

@@ -1,0 +1,74 @@
+// The state in a CIB's status section that no probe finds again: tickets and transient attributes. Services may depend on both.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { statesIn } from "../../model/records/ticket-record.ts";
+import type { Problem } from "../../model/validate/problem.ts";
+import { isTrue } from "../../model/values/text.ts";
+import { votersText } from "../../services/controller/voters.ts";
+
+export interface CarriedTicket {
+  readonly id: string;
+  /** Those of its <ticket_state>, without `id`. */
+  readonly attributes: Readonly<Record<string, string>>;
+}
+
+/** A transient attribute. */
+export interface CarriedAttribute {
+  readonly node: string;
+  readonly name: string;
+  readonly value: string;
+}
+
+export interface CarriedState {
+  readonly tickets: readonly CarriedTicket[];
+  readonly attributes: readonly CarriedAttribute[];
+}
+
+/** What a cluster manager records about itself, and its requests to stop or fence a node. */
+const OF_MANAGER = /^(#|systole-|(shutdown|terminate|probe_complete)$)/;
+
+export function transientAttributes(cib: Element): CarriedAttribute[] {
+  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+    const node = state.attributes["uname"] ?? state.attributes["id"] ?? "";
+    const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
+    return sets
+      .flatMap((set) => childrenNamed(set, "nvpair"))
+      .flatMap(({ attributes: { name, value } }) => (name && value !== undefined ? [{ node, name, value }] : []));
+  });
+}
+
+export function carriedState(cib: Element): CarriedState {
+  const status = childNamed(cib, "status");
+  const states = status === undefined ? [] : [...statesIn(status)];
+  return {
+    tickets: states.map(([id, { id: _, ...attributes }]) => ({ id, attributes })),
+    attributes: transientAttributes(cib).filter(({ name }) => !OF_MANAGER.test(name)),
+  };
+}
+
+function grantedTickets({ tickets }: CarriedState): string[] {
+  return tickets.filter(({ attributes }) => isTrue(attributes["granted"])).map(({ id }) => id);
+}
+
+/** Warnings for a file that Pacemaker has saved with its status. What the `running` CIB has already is left out. */
+export function uncarriedProblems(file: Element, running?: Element): Problem[] {
+  if (votersText(file) !== undefined) return [];
+  const saved = carriedState(file);
+  const present = running === undefined ? { tickets: [], attributes: [] } : carriedState(running);
+
+  const tickets = grantedTickets(saved).filter((id) => !grantedTickets(present).includes(id));
+  const known = new Set(present.attributes.map(({ node, name }) => `${node} ${name}`));
+  const absent = saved.attributes.filter(({ node, name }) => !known.has(`${node} ${name}`));
+  const attributes = [...new Set(absent.map(({ name }) => name))];
+
+  return [
+    ...warning("granted tickets", tickets, "systole ticket grant NAME"),
+    ...warning("transient attributes", attributes, "systole attribute set NODE NAME VALUE --transient"),
+  ];
+}
+
+function warning(what: string, names: readonly string[], command: string): Problem[] {
+  if (names.length === 0) return [];
+  const text = `"cib apply" does not carry over the ${what} in the file's status: ${names.join(", ")}. Services that depend on them would stop. Use "systole migrate", or run "${command}" for each before maintenance ends.`;
+  return [{ severity: "warning", code: "state-not-carried", element: "status", path: "/cib/status", text }];
+}
