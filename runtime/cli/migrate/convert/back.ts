@@ -44,7 +44,8 @@ function restoreSbd(draft: Draft, before: Element): void {
   if (!hadWatchdog) return;
 
   const former = propertiesOf(before, draft.moment);
-  for (const name of [WATCHDOG_TIMEOUT, "no-quorum-policy"]) draft.setProperty(name, propertyText(former, name));
+  draft.setProperty(WATCHDOG_TIMEOUT, propertyText(former, WATCHDOG_TIMEOUT));
+  if (former.noQuorumPolicy === "ignore") draft.setProperty("no-quorum-policy", "ignore");
   if (former.fencingEnabled && (former.watchdogsFence || originals.length > 0)) {
     draft.report(note("sbd", "Pacemaker fences by sbd again, with the settings that it had."));
     return;

@@ -1,4 +1,4 @@
-// Converts a surveyed Pacemaker cluster to what Systole needs to take it over without a restart of its services. Reads only host names.
+// Converts a surveyed Pacemaker cluster to what Systole needs to take it over without a restart of its services. It resolves host names and looks for device files, and does no other I/O.
 
 import { carriedState } from "../../../client/cib/carried-state.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -15,7 +15,7 @@ import { problemFindings } from "./problems.ts";
 import { convertQuorum } from "./quorum.ts";
 import { convertSecrets } from "./secrets.ts";
 import { membershipFindings, stateFindings } from "./state.ts";
-import { convertWatchdog } from "./watchdog.ts";
+import { checkDevices, convertWatchdog } from "./watchdog.ts";
 
 /** A finding about a parameter may quote its value. */
 export function withoutPasswords(findings: readonly Finding[], cib: Element): Finding[] {
@@ -43,6 +43,8 @@ export async function convertSurvey(
 
   const imported = await convertNodeFile(draft, survey, choices, local);
   const device = convertWatchdog(draft, survey.sbd, choices, imported?.detectionTimeoutMs ?? 0);
+  if (device !== undefined) checkDevices(draft, imported?.watchdog?.device ?? device, local.hasFile);
+
   for (const id of choices.stateless ?? []) draft.edit(metaEdits(draft.cib, id, [[STATELESS, "true"]]));
   const quorum = imported && convertQuorum(draft, withWatchdog(imported, device), surveyedCorosync(survey), choices);
 

@@ -2,6 +2,7 @@
 
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { agentOf, type ConfiguredResource } from "../../../model/cib/resources.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { ALERT_DIRECTORIES } from "../../../node/config/config.ts";
@@ -42,7 +43,13 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
     const blocks = severity === "error" || code === "agent-unsupported" || (MISSING.has(code) && isNeeded);
     return [blocks ? blocking(code, named) : note(code, named)];
   };
-  return [...survey.problems.flatMap(judge), ...aclFindings(draft)];
+  return [...survey.problems.flatMap(judge), ...aclFindings(draft), ...packageNotes([...primitives.values()])];
+}
+
+function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {
+  const agents = [...new Set(primitives.map(agentOf))].filter((agent) => agent.startsWith("ocf:pacemaker:"));
+  const text = `Pacemaker's packages have the agents ${agents.join(", ")}. Keep them installed, with their units disabled.`;
+  return agents.length === 0 ? [] : [note("pacemaker-agents", text)];
 }
 
 function aclFindings({ properties }: Draft): Finding[] {

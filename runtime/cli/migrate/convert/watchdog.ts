@@ -132,10 +132,17 @@ export function convertWatchdog(
   convertTimeout(draft, disklessMs || use.totalMs, detectionTimeoutMs);
 
   const device = choices.watchdog ?? sbd.watchdogDevice;
-  if (device === "/dev/null") {
-    const text = "sbd runs without a watchdog. Load a driver such as softdog, and add --watchdog /dev/watchdog.";
-    draft.report(blocking("watchdog-missing", text));
-  }
   draft.report(note("watchdog", `Systole feeds ${device} itself. The daemon sbd must stay disabled.`));
   return device;
+}
+
+/** Neither is opened: that would arm the watchdog. */
+export function checkDevices(draft: Draft, watchdog: string, hasFile: (path: string) => boolean): void {
+  if (watchdog === "/dev/null" || !hasFile(watchdog)) {
+    const text = `This machine has no watchdog at ${watchdog}. Load a driver such as softdog, and name its device with --watchdog.`;
+    draft.report(blocking("watchdog-missing", text));
+  }
+  const disk = watchdogUse(draft.cib, draft.moment)?.disk;
+  if (disk !== undefined && !hasFile(disk))
+    draft.report(blocking("sbd-disk-missing", `This machine does not have the disk ${disk}. Attach it to each node.`));
 }

@@ -87,6 +87,12 @@ test("a pinned service is named, and does not block", async () => {
   assert.deepEqual([report.canMigrate, report.losses.map(({ down }) => down)], [true, [[], ["web"], []]]);
 });
 
+test("a fail count keeps a service away without the failed operation in the history", async () => {
+  const failed = { "fail-count-web#start_0": "INFINITY" };
+  const report = await check({ ...SITE, attributes: { n1: failed, n3: failed } });
+  assert.deepEqual(report.losses[1]?.down, ["web"]);
+});
+
 test("a plan that touches a service blocks, unless the cluster is to stay in maintenance", async () => {
   const moving = { ...SITE, constraints: '<rsc_location id="l" rsc="web" node="n3" score="INFINITY"/>' };
   assert.deepEqual(blockers(await check(moving)), ["not-idle"]);

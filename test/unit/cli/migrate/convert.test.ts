@@ -68,6 +68,8 @@ const MODES: readonly (readonly [title: string, site: Site, choices: Choices, mo
     ["watchdog-unusable"],
   ],
   ["an unknown disk", { resources: primitive("sbd", "stonith:external/sbd") }, {}, "watchdog", ["sbd-disk-unknown"]],
+  ["an absent watchdog", DISKLESS, { watchdog: "/dev/absent" }, "watchdog", ["watchdog-missing"]],
+  ["an absent disk", { resources: SBD.replace("/dev/a", "/dev/absent") }, {}, "watchdog-disk", ["sbd-disk-missing"]],
   ["no fence device", { resources: WEB }, {}, "none", ["no-fence-device"]],
   ["three unfenced nodes", { ...UNFENCED, nodes: 3, quorum: "" }, {}, "majority", []],
   ["an unfenced pair", UNFENCED, {}, "none", ["failover-choice"]],

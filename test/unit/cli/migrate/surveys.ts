@@ -6,6 +6,7 @@ import { secretParameters } from "../../../../runtime/cli/migrate/source/secrets
 import { type Choices, type Finding, isBlocking, type Survey } from "../../../../runtime/cli/migrate/types.ts";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
+import { digestText } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 type Pairs = Readonly<Record<string, string>>;
 
@@ -50,10 +51,8 @@ export interface Site {
 function history(node: string, { resources = SWITCH, running = {} }: Site): string {
   return [...resources.matchAll(/<primitive (id="([^"]+)"[^>]*)>(.*?)<\/instance_attributes>/g)]
     .map(([, attributes, id = "", set = ""]) => {
-      const parameters = [...set.matchAll(/name="(.*?)" value="(.*?)"/g)].map(
-        ([, name, value]) => ` ${name}="${value}"`,
-      );
-      const digest = md5Hex(`<parameters${parameters.sort().join("")}/>`);
+      const found = [...set.matchAll(/name="(.*?)" value="(.*?)"/g)];
+      const digest = md5Hex(digestText(new Map(found.map(([, name = "", value = ""]) => [name, value]))));
       const code = running[id] === node ? 0 : 7;
       const key = `1:1:${code}:00000000-0000-0000-0000-000000000000`;
       const result = `call-id="1" rc-code="${code}" op-status="0" interval="0" transition-key="${key}" transition-magic="0:${code};${key}"`;
@@ -92,7 +91,12 @@ export function surveyOf(site: Site = {}): Survey {
   };
 }
 
-const HOST: LocalHost = { hostName: "elsewhere", addresses: [], addressesOf: async () => [], hasFile: () => false };
+const HOST: LocalHost = {
+  hostName: "elsewhere",
+  addresses: [],
+  addressesOf: async () => [],
+  hasFile: (path) => !path.endsWith("absent"),
+};
 
 export function convert(survey: Survey, choices: Choices = {}) {
   return convertSurvey(survey, choices, HOST);
