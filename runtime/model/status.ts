@@ -12,6 +12,7 @@ import { type CloneMeta, cloneMetaProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
+import { shutdownLockTexts } from "./records/shutdown-lock.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import type { ResourceOnNode } from "./status/history.ts";
@@ -123,6 +124,7 @@ export function* statusSteps(
     problems: [
       ...ineffective,
       ...unusedSettings(configuration),
+      ...shutdownLockTexts(cib, configuration, moment.nowEpochSeconds),
       ...cycles,
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
       ...risks,

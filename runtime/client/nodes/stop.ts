@@ -4,8 +4,13 @@ import { randomUUID } from "node:crypto";
 import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { lockableServices } from "../../model/records/shutdown-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { activeResources } from "../../services/controller/status/history.ts";
 import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
@@ -33,6 +38,8 @@ export interface StoppingNode {
   readonly node: string;
   /** The unmanaged resources that keep running. */
   readonly leftRunning: readonly string[];
+  /** The services that stop and wait for the node (shutdown-lock). */
+  readonly locked: readonly string[];
   /** Waits until the other nodes know of the stop, so that the next stop counts this node as gone. False if that is not seen within seconds. */
   announced(): Promise<boolean>;
   /** Waits until the node's process has exited, and returns a sentence that says so. */
@@ -50,6 +57,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   return {
     node,
     leftRunning: kept,
+    locked: cib === undefined ? [] : lockableOn(cib, node).filter((id) => !kept.includes(id)),
     async announced() {
       const report = await awaitAnnouncement(session);
       return report === undefined || isAnnounced(report);
@@ -62,6 +70,12 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
       return awaitGoal(session, { before, after: before }, goal, waitOptions);
     },
   };
+}
+
+function lockableOn(cib: Element, node: string): string[] {
+  const lockable = lockableServices(configurationAt(cib, momentNow()));
+  const nodeId = configuredNodes(cib).find(({ attributes }) => attributes["uname"] === node)?.attributes["id"];
+  return activeResources(cib, nodeId ?? "").filter((id) => lockable.has(id));
 }
 
 async function warnOfStop(session: Session, { onDanger }: StopNodeOptions): Promise<void> {

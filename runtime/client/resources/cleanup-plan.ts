@@ -3,6 +3,7 @@
 import { editNodeState } from "../../compat/simulate/status-edit.ts";
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { isLocked } from "../../model/records/shutdown-lock.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { estimateDowntime } from "../change/downtime.ts";
 import { planChange } from "../change/plan.ts";
@@ -19,7 +20,9 @@ export async function planCleanup(connection: Connection, resource: string) {
   const ids = new Set([resource, ...now.partsOf([resource])]);
   const isMeant = (id = ""): boolean => ids.has(baseId(id));
   const cleaned = (node: string, part: Element): Element => {
-    const kept = part.children.filter(({ name, attributes }) => {
+    const kept = part.children.filter((child) => {
+      const { name, attributes } = child;
+      if (isLocked(child)) return true;
       const id = attributes["id"] ?? "";
       if (name === "lrm_resource") return !isMeant(id) || now.running(baseId(id)).some((one) => one.node === node);
       if (name === "lrm_rsc_op") return !(isMeant(part.attributes["id"]) && id.endsWith("_last_failure_0"));

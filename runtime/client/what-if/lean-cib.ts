@@ -1,6 +1,7 @@
 // Removes the probes that found nothing from a CIB. They are most of the history of a large cluster, and half of the time of a plan.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
+import { isLocked } from "../../model/records/shutdown-lock.ts";
 import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import type { Instance } from "../../services/scheduler/observe/state.ts";
 
@@ -9,8 +10,11 @@ const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_sta
 /** With `skipProbes`, the result has the same plan, apart from probes. */
 export function withoutIdleHistory(cib: Element, cluster: Cluster): Element {
   const ids = new Set(cluster.instances.filter((instance) => isIndifferent(cluster, instance)).map(({ id }) => id));
-  const isIdle = ({ name, attributes: { id = "" }, children }: Element): boolean =>
-    name === "lrm_resource" && ids.has(id) && children.every(isNegativeProbe);
+  const isIdle = (part: Element): boolean =>
+    part.name === "lrm_resource" &&
+    ids.has(part.attributes["id"] ?? "") &&
+    !isLocked(part) &&
+    part.children.every(isNegativeProbe);
   const prune = (part: Element): Element =>
     ABOVE_HISTORIES.has(part.name)
       ? withChildren(part, part.children.filter((child) => !isIdle(child)).map(prune))

@@ -14,6 +14,7 @@ import { isConfigured } from "./maintenance/kept-services.ts";
 import { activeResources, historyOf } from "./status/history.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
+import { keepLockEdits } from "./status/shutdown-locks.ts";
 
 export interface Cleanup {
   readonly resource?: string;
@@ -63,7 +64,7 @@ interface NodeCleanup {
 function cleanUpNode(
   node: ConfiguredNode,
   wanted: ReadonlySet<string> | undefined,
-  { operation, release }: Cleanup,
+  { node: named, operation, release }: Cleanup,
   context: ControllerContext,
 ): NodeCleanup {
   const cib = context.writer.working;
@@ -88,6 +89,8 @@ function cleanUpNode(
       .flatMap((resource) => historyOf(cib, id, resource) ?? [])
       .map((history) => reportEdit(id, history)),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
+    // Only a cleanup that names the node releases its shutdown locks.
+    ...(named === undefined ? keepLockEdits(cib, id, isWanted) : []),
     ...forgotten.filter((resource) => !isProbed(resource)).flatMap((resource) => withdrawalEdits(cib, id, resource)),
     ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource, operation)),
   ];

@@ -23,7 +23,7 @@ export function clone(id: string, meta: Values = {}): string {
 }
 
 export function prefers(resource: string, node: string, score = "100"): string {
-  return `<rsc_location id="${resource}-${node}" rsc="${resource}" node="${node}" score="${score}"/>`;
+  return `<rsc_location id="${resource}-${node}-${score}" rsc="${resource}" node="${node}" score="${score}"/>`;
 }
 
 export const POWER = `<primitive id="power" class="stonith" type="systole:power"/>`;

@@ -12,6 +12,7 @@ import {
 } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
 import { given } from "../../../kernel/objects.ts";
+import { formatWaiting } from "../../../model/records/shutdown-lock.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
@@ -46,13 +47,21 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
   const { keepServices, force } = flags;
   const options = Object.assign(applyOptions(io, { ...flags, ...given({ yes: force }) }), { keepServices, force });
   await withClient(io, flags, async (session) => {
-    const { node, leftRunning: kept, announced, settled } = await withVetoHint(flags, stopNode(session, options));
+    const {
+      node,
+      leftRunning: kept,
+      locked,
+      announced,
+      settled,
+    } = await withVetoHint(flags, stopNode(session, options));
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
-    const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
+    const waits = `${formatWaiting(locked, node)}, stopped (shutdown-lock)`;
+    const staying = [...(kept.length === 0 ? [] : [keeps]), ...(locked.length === 0 ? [] : [waits])];
+    const stopping = `${[`${node} is stopping`, ...staying].join("; ")}.`;
     if (!flags.wait && !(await announced())) io.err(`Warning: the cluster has not recorded the stop of ${node} yet.\n`);
     if (!flags.wait) return printResult(io, flags, { node, stopped: false }, stopping);
     const first = keepServices ? "its services keep running" : "its resources move away first";
-    if (!flags.json) io.err(`${keepServices || kept.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);
+    if (!flags.json) io.err(`${keepServices || staying.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);
     printResult(io, flags, { node, stopped: true }, await settled(options));
   });
 }

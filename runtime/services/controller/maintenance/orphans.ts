@@ -15,9 +15,8 @@ import { nodeStatePath } from "../../attributes/edits.ts";
 import { define } from "../../scheduler/define/define.ts";
 import { operationOf } from "../../scheduler/define/operations.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
-import { activeResources } from "../status/history.ts";
+import { activeResources, historyPath } from "../status/history.ts";
 import { isDown } from "../status/node-states.ts";
-import { historyPath } from "../status/results.ts";
 import { isConfigured } from "./kept-services.ts";
 import { unmanagedServices } from "./unmanaged.ts";
 

@@ -7,6 +7,7 @@
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
 import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
@@ -93,7 +94,8 @@ export function restoreAttributes(context: ControllerContext): void {
 }
 
 function hasHistory(cib: Element, id: string): boolean {
-  return (childNamed(childNamed(nodeState(cib, id), "lrm"), "lrm_resources")?.children.length ?? 0) > 0;
+  // A shutdown lock has no operations.
+  return historiesOf(nodeState(cib, id)).some(({ children }) => children.length > 0);
 }
 
 /**

@@ -9,7 +9,7 @@ import { nodeState } from "../../attributes/edits.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
-import type { ControllerContext } from "../effects.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
 import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
@@ -17,6 +17,7 @@ import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
+import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
@@ -216,6 +217,7 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
 
+    context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     describeOrphans(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const probed = withKeptServicesProbed(context);

@@ -1,12 +1,16 @@
 // Queries on the operation history in the status section.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { nodeState, nodeStatePath } from "../../attributes/edits.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../messages.ts";
 
 /** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
 const REFUSED: ReadonlySet<string | undefined> = new Set(["2", "5"]);
+
+export function historyPath(nodeId: string) {
+  return [...nodeStatePath(nodeId), { name: "lrm", id: nodeId }, { name: "lrm_resources" }];
+}
 
 export function historyOf(cib: Element, nodeId: string, resource: string): Element | undefined {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");

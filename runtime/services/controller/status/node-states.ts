@@ -13,6 +13,7 @@ import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientP
 import type { TransitionGraph } from "../../transition.ts";
 import { metaOf } from "../transition/operations.ts";
 import { activeResources } from "./history.ts";
+import { keepLockEdits } from "./shutdown-locks.ts";
 
 /** Names the incarnation that a <node_state> describes, so that an earlier one's history is not mistaken for the current one's. */
 export const INCARNATION = "systole-incarnation";
@@ -166,7 +167,7 @@ function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefin
 /** A clean leave. Unmanaged services keep their history, so they are not started elsewhere; if they become managed before the node returns, it is fenced. */
 function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
-  if (activeResources(cib, id).length === 0) return downEdits(cib, node);
+  if (activeResources(cib, id).length === 0) return [...downEdits(cib, node), ...keepLockEdits(cib, id)];
   const transient = transientPairs(cib, id).filter((pair) => pair.attributes["name"] !== "maintenance");
   const forgotten = transient.map((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null));
   const edits = forgotten.filter((edit) => edit !== undefined);

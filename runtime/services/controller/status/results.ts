@@ -2,8 +2,9 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import type { Configuration } from "../../../model/cib/configuration.ts";
 import { crashesAttribute, nextCrashes } from "../../../model/records/crash-loop.ts";
-import { attributeEdit, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import {
   entryIds,
   forgetOperation,
@@ -15,12 +16,9 @@ import {
 } from "../../executor/history.ts";
 import type { OperationResult } from "../../messages.ts";
 import { withdrawalEdits } from "../../start-records/reported.ts";
-import { historyOf } from "./history.ts";
+import { historyOf, historyPath } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";
-
-export function historyPath(nodeId: string) {
-  return [...nodeStatePath(nodeId), { name: "lrm", id: nodeId }, { name: "lrm_resources" }];
-}
+import { withShutdownLock } from "./shutdown-locks.ts";
 
 /** Empty if the history has a newer result. */
 export function historyEdits(
@@ -28,6 +26,7 @@ export function historyEdits(
   node: ConfiguredNode,
   result: OperationResult,
   digest: OperationDigest,
+  configuration: Configuration,
 ): CibEdit[] {
   const resource = result.operation.resource.id;
   const previous = historyOf(cib, `${node.id}`, resource);
@@ -37,9 +36,10 @@ export function historyEdits(
     if (entry !== undefined && Number(entry.attributes["call-id"]) > result.callId) return [];
   }
   const parent = historyPath(`${node.id}`);
+  const history = recordResult(previous, result, node.name, digest);
   return [
     { edit: "set", path: parent, attributes: {} },
-    { edit: "put", parent, element: recordResult(previous, result, node.name, digest) },
+    { edit: "put", parent, element: withShutdownLock(history, result, cib, configuration) },
     ...withdrawalEdits(cib, `${node.id}`, resource),
   ];
 }

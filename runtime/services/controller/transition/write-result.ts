@@ -4,7 +4,7 @@ import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import type { OperationResult } from "../../messages.ts";
-import { type ControllerContext, nodeName } from "../effects.ts";
+import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
 import type { PendingOperation } from "./pending-operations.ts";
@@ -23,7 +23,7 @@ export function writeResult(
   const failed = isFailure(result) && !ignored;
   const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
   const before = writer.working;
-  const history = historyEdits(writer.working, node, result, config.digest);
+  const history = historyEdits(writer.working, node, result, config.digest, configurationOf(context));
   const failure = failureEdits(writer.working, result, offsets, {
     ignored,
     // Resent after a view change, or requested by an earlier coordinator.

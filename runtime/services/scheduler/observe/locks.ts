@@ -1,5 +1,6 @@
 // Shutdown locks: with shutdown-lock, a resource that a node's shutdown stops waits for that node to return.
 
+import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { type FactDraft, type InstanceDraft, isActive, recheckAt, type Survey } from "./survey.ts";
 
 /** `instance.active` must be complete. */
@@ -18,7 +19,7 @@ export function observeLock(survey: Survey, instance: InstanceDraft): void {
 
   for (const fact of instance.facts) {
     const { node, history } = fact;
-    const recorded = Number(history?.attributes["shutdown-lock"]);
+    const recorded = Number(history?.attributes[SHUTDOWN_LOCK]);
     if (recorded > 0) {
       const hasExpired = limitSeconds > 0 && nowEpochSeconds > recorded + limitSeconds;
       if (hasExpired || instance.active.length > 0) fact.lockEnded = true;

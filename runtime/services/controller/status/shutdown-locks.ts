@@ -1,0 +1,87 @@
+// Writes shutdown locks (model/records/shutdown-lock.ts), and carries them over where a history is replaced or deleted.
+//
+// The scheduler obeys a lock, and ends it at shutdown-lock-limit. A fence deletes it with the history: that shutdown was not clean.
+
+import { applyEdits } from "../../../kernel/cib/edits.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  withAttributes,
+  withChildren,
+} from "../../../kernel/cib/element.ts";
+import { stepOf } from "../../../kernel/cib/version.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import type { Configuration } from "../../../model/cib/configuration.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { isLocked, lockableServices, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
+import { nodeState, transientAttribute } from "../../attributes/edits.ts";
+import type { OperationResult } from "../../messages.ts";
+import { historyOf, historyPath, isActive } from "./history.ts";
+
+function putEdits(nodeId: string, history: Element): CibEdit[] {
+  const parent = historyPath(nodeId);
+  return [
+    { edit: "set", path: parent, attributes: {} },
+    { edit: "put", parent, element: history },
+  ];
+}
+
+/** `history` includes the result. A stop during the shutdown locks the service, until it is active on that node again. */
+export function withShutdownLock(
+  history: Element,
+  { node, operation }: OperationResult,
+  cib: Element,
+  configuration: Configuration,
+): Element {
+  const { id } = operation.resource;
+  if (!lockableServices(configuration).has(id) || isActive(history)) return history;
+
+  const shutdown = transientAttribute(cib, `${node}`, "shutdown");
+  const earlier = historyOf(cib, `${node}`, id)?.attributes[SHUTDOWN_LOCK];
+  const since = operation.action === "stop" && Number(shutdown) > 0 ? shutdown : earlier;
+  return withAttributes(history, { [SHUTDOWN_LOCK]: since });
+}
+
+/** To follow edits that delete histories of the node: puts their locks back, without any operation. */
+export function keepLockEdits(cib: Element, nodeId: string, isDeleted = (_resource: string) => true): CibEdit[] {
+  const locks = historiesOf(nodeState(cib, nodeId)).filter(
+    (history) => isLocked(history) && isDeleted(history.attributes["id"] ?? ""),
+  );
+  return locks.flatMap((history) => putEdits(nodeId, withChildren(history, [])));
+}
+
+/** When a view forms, what the members know of themselves replaces the `recorded` status, and they do not know their locks. */
+export function withLocksOf(merged: Element, recorded: Element): Element {
+  const cib = element("cib", {}, [merged]);
+  const edits = childrenNamed(recorded, "node_state").flatMap((state) => {
+    const { id: nodeId = "" } = state.attributes;
+    if (nodeState(cib, nodeId) === undefined) return [];
+
+    return historiesOf(state)
+      .filter(isLocked)
+      .flatMap((lock) => {
+        const history = historyOf(cib, nodeId, lock.attributes["id"] ?? "") ?? withChildren(lock, []);
+        const locked = withAttributes(history, { [SHUTDOWN_LOCK]: lock.attributes[SHUTDOWN_LOCK] });
+        return isActive(history) ? [] : putEdits(nodeId, locked);
+      });
+  });
+  if (edits.length === 0) return merged;
+
+  const edited = applyEdits(cib, edits);
+  return (edited.ok ? childNamed(edited.cib, "status") : undefined) ?? merged;
+}
+
+/** Removes the locks that no longer apply, so that they do not return with the property or with a deleted service. */
+export function staleLockEdits(cib: Element, configuration: Configuration): CibEdit[] {
+  const lockable = lockableServices(configuration);
+  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+    const { id: nodeId = "" } = state.attributes;
+    const stale = historiesOf(state).filter((one) => isLocked(one) && !lockable.has(one.attributes["id"] ?? ""));
+    return stale.flatMap((history): CibEdit[] => {
+      if (history.children.length > 0) return putEdits(nodeId, withAttributes(history, { [SHUTDOWN_LOCK]: undefined }));
+      return [{ edit: "delete", path: [...historyPath(nodeId), stepOf(history)] }];
+    });
+  });
+}

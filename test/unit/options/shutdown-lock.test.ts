@@ -1,0 +1,98 @@
+// Tests shutdown-lock and shutdown-lock-limit on a running cluster.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withoutIdleHistory } from "../../../runtime/client/what-if/lean-cib.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
+import { readCluster } from "../../../runtime/services/scheduler/read.ts";
+import { md5Hex } from "../../../runtime/sim/hashes.ts";
+import { EPOCH_MS } from "../services/cluster.ts";
+import { clone, prefers, service, type Values } from "./configuration.ts";
+import { FORMED } from "./machines.ts";
+import { Running } from "./running.ts";
+
+const RELEASE = "systole resource cleanup --node";
+
+/** web runs on `host`, which has been stopped; db runs on n3. n1 is the coordinator at first. */
+function stopped(host: number, properties: Values = {}): Running {
+  const cluster = Running.settled({
+    properties: { "shutdown-lock": "true", ...properties },
+    resources: service("web") + service("db"),
+    constraints: prefers("web", `n${host}`) + prefers("web", "n2", "50") + prefers("db", "n3"),
+  });
+  assert.deepEqual(cluster.where("web"), [`n${host}`]);
+  return cluster.stop(host);
+}
+
+const isReported = ({ cib }: Running) => clusterStatus(cib).problems.some((text) => text.includes(RELEASE));
+
+for (const host of [1, 2]) {
+  test(`The service of n${host} waits for it, and starts there on its return`, () => {
+    const cluster = stopped(host).pass(60_000);
+    assert.deepEqual([cluster.where("web"), cluster.where("db"), isReported(cluster)], [[], ["n3"], true]);
+
+    cluster.form([host]);
+    assert.deepEqual([cluster.nodesOf("start", "web"), isReported(cluster)], [[`n${host}`, `n${host}`], false]);
+
+    cluster.lose(host).pass(10_000);
+    assert.equal(cluster.where("web").length, 1, "the lock has ended");
+  });
+}
+
+test("The lock outlasts a later coordinator", () => {
+  const cluster = Running.settled({ properties: { "shutdown-lock": "true" }, constraints: prefers("web", "n2") }, 5);
+  cluster.stop(2).lose(1).pass(10_000);
+  assert.deepEqual(cluster.where("web"), []);
+});
+
+test("The limit releases it", () => {
+  const cluster = stopped(1, { "shutdown-lock-limit": "60s" }).pass(50_000);
+  assert.deepEqual(cluster.where("web"), []);
+  assert.deepEqual([cluster.pass(10_000).where("web"), isReported(cluster)], [["n2"], false]);
+});
+
+test("Only a cleanup that names the node releases it", () => {
+  const cluster = stopped(1).cleanUp({}).cleanUp({ resource: "web" }).cleanUp({ resource: "db", node: "n1" });
+  assert.deepEqual(cluster.where("web"), []);
+  assert.deepEqual(cluster.cleanUp({ resource: "web", node: "n1" }).where("web"), ["n2"]);
+});
+
+test("Switching the property off releases it for good", () => {
+  const cluster = stopped(1).set("stop-all-resources", "true").set("shutdown-lock", "false");
+  cluster.set("shutdown-lock", "true").set("stop-all-resources", "false");
+  assert.equal(cluster.where("web").length, 1);
+});
+
+test("A service that fails to start on its node again is recovered elsewhere", () => {
+  assert.deepEqual(stopped(1).fail("start").form([1]).pass().where("web"), ["n2"]);
+});
+
+test("A node that is fenced during its shutdown holds nothing", () => {
+  const group = `<group id="both">${service("db")}${service("web")}</group>`;
+  const properties = { "shutdown-lock": "true" };
+  const cluster = Running.settled({ properties, resources: group, constraints: prefers("both", "n2") });
+  cluster.agentMs.set("stop db", 15_000);
+  cluster.input(2, { type: "shutdown" });
+  cluster.pass().lose(2).pass(10_000);
+  assert.deepEqual([cluster.nodesOf("stop", "web"), cluster.where("web").length], [["n2"], 1]);
+});
+
+test("The instance of a clone moves", () => {
+  const resources = clone("web", { "clone-max": "1" });
+  const cluster = Running.settled({
+    properties: { "shutdown-lock": "true" },
+    resources,
+    constraints: prefers("web-clone", "n1"),
+  });
+  assert.deepEqual([cluster.where("web"), cluster.stop(1).where("web").length], [["n1"], 1]);
+});
+
+test("A lock that an earlier release has stored holds nothing", () => {
+  assert.deepEqual(stopped(1, FORMED).where("web"), ["n2"]);
+});
+
+test("The shortened CIB of what-if keeps the lock", () => {
+  const { cib } = stopped(1);
+  const lean = withoutIdleHistory(cib, readCluster(cib, { nowEpochSeconds: EPOCH_MS / 1000, md5Hex }));
+  assert.ok(clusterStatus(lean).problems.some((text) => text.includes(RELEASE)));
+});
