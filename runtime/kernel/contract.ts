@@ -4,7 +4,7 @@ import type { Element } from "./cib/element.ts";
 import type { ReplicationDeps } from "./cib/replication.ts";
 import type { BugInjection } from "./injected-bug.ts";
 import type { Machine } from "./machine.ts";
-import type { ChainPosition, NodeId } from "./membership/view.ts";
+import type { ChainPosition, NodeId, View } from "./membership/view.ts";
 import type {
   CompletedRequest,
   KernelEffect,
@@ -30,6 +30,8 @@ export interface KernelConfig extends BugInjection {
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
   /** Merges what the members' own node states say of the whole cluster into the status of a new view. Default: nothing. */
   readonly mergeStatus?: (status: Element, nodeStates: readonly Element[], nowMs: number) => Element;
+  /** How long a view with half of the votes waits before it asks the arbiter, by the CIB before that view. Default: 0. */
+  readonly voteDelayMs?: (cib: Element, view: View) => number;
   /** A slower disk counts as failed, and the node exits. Default 2,000. */
   readonly persistTimeoutMs?: number;
   /** A member whose main thread hangs stops its heartbeats after this time. */

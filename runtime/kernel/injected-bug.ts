@@ -10,6 +10,7 @@ export type InjectedBug =
   | "action-without-quorum"
   | "adopt-not-persisted"
   | "aborted-call-not-awaited"
+  | "any-node-resumes"
   | "arbiter-conflict-ignored"
   | "arbiter-timeout-taken-as-granted"
   | "attribute-ack-before-commit"

@@ -249,6 +249,7 @@ class NodeKernel implements Kernel {
       quorum: this.#config.quorum,
       mergeNodeState: this.#config.mergeNodeState ?? ((recorded) => recorded),
       mergeStatus: this.#config.mergeStatus,
+      voteDelayMs: this.#config.voteDelayMs,
       digestOf: this.#digestOf,
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,

@@ -14,10 +14,11 @@ import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
 import type { Requester } from "./component-inputs.ts";
 import { Controller } from "./controller/controller.ts";
+import { voteDelayMs } from "./even-split.ts";
 import { Executor } from "./executor/executor.ts";
 import { cachingDigest } from "./executor/operation-digest.ts";
 import { mergeNodeState, ownNodeState } from "./executor/own-state.ts";
-import { raceDelays } from "./fencer/fence-race.ts";
+import { FenceRace } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
@@ -32,6 +33,7 @@ export class Components {
   readonly controller: Controller;
   readonly executor: Executor;
   readonly fencer: Fencer;
+  readonly fenceRace: FenceRace;
   readonly attributes: Attributes;
   readonly alerts: Alerts;
   readonly arbiter: ArbiterMonitor;
@@ -48,7 +50,8 @@ export class Components {
   #lastCallId: number;
 
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
-    const { self, nodes, runId, incarnation, schedule, md5Hex, injectedBug } = config;
+    const { self, nodes, runId, incarnation, schedule, md5Hex, detectionTimeoutMs, injectedBug } = config;
+    const { quorum } = config.kernel;
     this.config = config;
     this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
     this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
@@ -61,6 +64,7 @@ export class Components {
         self,
         mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
         mergeStatus: (status, nodeStates, nowMs) => this.tickets.merge(status, nodeStates, nowMs),
+        voteDelayMs: (cib, view) => voteDelayMs(cib, view, detectionTimeoutMs),
         guard: (change) => this.#admit(change),
       },
       initial,
@@ -76,18 +80,17 @@ export class Components {
       gatherMonitors: config.gatherMonitors === true,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });
+    this.fenceRace = new FenceRace({ self, quorum, detectionTimeoutMs });
     this.fencer = new Fencer({
       self,
       nodes,
       random: config.random,
       nextCallId,
       injectedBug,
-      raceDelays: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
+      raceDelays: (cib) => this.fenceRace.delays(cib, this.nowMs),
     });
     this.attributes = new Attributes({ self, nodes, runId, injectedBug });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
-    const { detectionTimeoutMs } = config;
-    const { quorum } = config.kernel;
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, injectedBug };
     this.watchdogs = new Watchdogs(own, this.kernel.cib);
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;

@@ -164,12 +164,14 @@ export class Router extends Components {
         this.#deps.emit(toPluginCall(effect));
         break;
       case "cib":
+        this.fenceRace.observe(effect.cib, this.kernel.standing, this.nowMs);
         this.#stepTickets({ type: "cib", cib: effect.cib });
         this.#deps.emit({ type: "cib", cib: effect.cib });
         this.rules.read(effect.cib, this.nowMs);
         this.#broadcastCib(effect.cib);
         break;
       case "standing":
+        this.fenceRace.observe(this.kernel.cib, effect.standing, this.nowMs);
         this.#deps.emit(effect);
         this.#stepTickets(effect);
         this.#setQuorumState(effect.standing);

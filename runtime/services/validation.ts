@@ -17,6 +17,7 @@ import { excessParameters } from "../model/validate/parameter-count.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
+import { sparedNodes } from "./controller/fencing/spared-nodes.ts";
 import {
   ARBITER,
   committedArbiter,
@@ -33,7 +34,7 @@ import {
 export const EXPECTED_VOTES = "systole-expected-votes";
 
 /** The quorum settings from the node's configuration file. */
-export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter">;
+export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter" | "spared">;
 
 /** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
@@ -41,7 +42,11 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
   // A malformed value can only come from an old store, and is ignored.
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
   const arbiter = given({ arbiter: committedArbiter(cib) });
-  return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib, moment), ...arbiter };
+  const nodes = votersUnder(cib, settings);
+  const fencing = hasFencing(cib, moment);
+  const voters = nodes.filter(({ votes }) => votes > 0);
+  const spared = fencing && voters.length === 2 ? { spared: sparedNodes(cib, moment, voters) } : {};
+  return { ...settings, nodes, ...expected, fencing, ...arbiter, ...spared };
 }
 
 /** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */

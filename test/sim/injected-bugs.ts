@@ -273,6 +273,13 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
     turn: oneAfterTheOther,
     text: "one of two nodes goes on after a start without having seen the other",
   },
+  "any-node-resumes": {
+    ...all,
+    ...twoNode,
+    minutes: 10,
+    turn: oneAfterTheOther,
+    text: "one of two nodes fences the other after a start and resumes, although it was not the last survivor",
+  },
   "stale-view-accepted": { ...kernel, text: "an install is obeyed whatever its number, and whether accepted or not" },
   "tie-broken-by-each": { ...kernel, text: "of members of one seniority each takes itself for the coordinator" },
   "device-starts-cluster": {

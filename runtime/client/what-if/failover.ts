@@ -13,7 +13,7 @@ import { fenceOrderOf } from "../../services/controller/fencing/fence-order.ts";
 import { nodeStateUpdate } from "../../services/controller/status/node-states.ts";
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
 import { deviceDelayMs, type FenceDevice } from "../../services/fencer/devices.ts";
-import { raceDelayMs, twoNodeDelays } from "../../services/fencer/fence-race.ts";
+import { raceDelayMs, settledDelays } from "../../services/fencer/fence-race.ts";
 import type { InstanceExplanation, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import type { GraphAction, TransitionGraph } from "../../services/transition.ts";
@@ -219,12 +219,13 @@ function fenceDelay(
   action: GraphAction,
   [device]: readonly FenceDevice[],
 ): FenceDelay {
-  const { cib, quorum, detectionTimeoutMs } = report;
+  const { cib, quorum, standing, detectionTimeoutMs } = report;
   const { target, delayMs, isDecided } = fenceOrderOf(action, 0, cib);
   if (device === undefined) return { leastMs: delayMs, meanMs: delayMs };
 
   const isRace = quorum?.twoNode === true && isDecided !== true && target === node.name;
-  const delays = isRace && detectionTimeoutMs !== undefined ? twoNodeDelays(detectionTimeoutMs) : undefined;
+  const isKnown = isRace && detectionTimeoutMs !== undefined;
+  const delays = isKnown ? settledDelays(cib, standing.view, detectionTimeoutMs) : undefined;
   const raceMs = raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
   const at = (share: number): number => delayMs + (raceMs > 0 ? raceMs : deviceDelayMs(device, target, () => share));
   return { leastMs: at(0), meanMs: at(0.5) };

@@ -22,6 +22,8 @@ export interface VoteRequest {
   readonly intact: readonly NodeId[];
   readonly adopted: number;
   readonly startOverride: boolean;
+  /** The head start of the other half. Default 0. */
+  readonly delayMs?: number;
 }
 
 /** First feature level that accepts `advisesOverride` in a vote. */
@@ -38,7 +40,7 @@ export class Arbitration {
   }
 
   /** Requests the vote once. A later call only applies the operator's override. */
-  request({ register, number, intact, adopted, startOverride }: VoteRequest): void {
+  request({ register, number, intact, adopted, startOverride, delayMs = 0 }: VoteRequest): void {
     const { self, view, outlet, injectedBug, nowMs } = this.#deps;
     if (this.#claim !== undefined) {
       if (startOverride) this.#claim.force();
@@ -54,6 +56,7 @@ export class Arbitration {
       number,
       intact,
       adopted,
+      delayMs,
       injectedBug,
       call: outlet.callArbiter,
     };

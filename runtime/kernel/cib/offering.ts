@@ -38,6 +38,7 @@ export interface OfferingDeps extends BugInjection {
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly mergeNodeState: (recorded: Element, own: Element) => Element;
   readonly mergeStatus?: ((status: Element, nodeStates: readonly Element[], nowMs: number) => Element) | undefined;
+  readonly voteDelayMs?: ((cib: Element, view: View) => number) | undefined;
   readonly digestOf: (element: Element) => string;
   readonly outlet: Outlet;
   readonly nowMs: () => number;
@@ -193,11 +194,12 @@ export class Offering {
   }
 
   #requestVote({ log }: Candidate): void {
-    const { quorum, carried } = this.#deps;
+    const { quorum, carried, view, voteDelayMs } = this.#deps;
     const { arbiter: register } = quorum(log.document);
     if (register === undefined) return;
     const { startOverride } = carried;
-    this.#arbitration.request({ register, number: this.#nextNumber(), ...intactMembers(this.#states), startOverride });
+    const half = { register, number: this.#nextNumber(), ...intactMembers(this.#states), startOverride };
+    this.#arbitration.request({ ...half, delayMs: voteDelayMs?.(carried.shown, view) ?? 0 });
   }
 
   get deadlineMs(): number | undefined {

@@ -24,6 +24,8 @@ export interface ClaimDeps extends Omit<Half, "override"> {
   readonly members: readonly NodeId[];
   /** The proposed primary number. */
   readonly number: number;
+  /** The head start of the other half. Default 0. */
+  readonly delayMs?: number;
   /** The outcome returns under the same id. */
   readonly call: (id: string, call: ArbiterCall, timeoutMs: number) => void;
 }
@@ -48,8 +50,10 @@ export class ArbiterClaim {
   constructor(deps: ClaimDeps, override: boolean, nowMs: number) {
     this.#deps = deps;
     this.#override = override;
-    this.#untilMs = nowMs + VOTE_WAIT_MS;
-    this.#read();
+    const { delayMs = 0 } = deps;
+    this.#untilMs = nowMs + delayMs + VOTE_WAIT_MS;
+    if (delayMs > 0) this.#pauseUntilMs = nowMs + delayMs;
+    else this.#read();
   }
 
   worthWaiting(nowMs: number): boolean {

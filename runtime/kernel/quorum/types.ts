@@ -14,6 +14,13 @@ export interface QuorumNode {
   readonly isRemoved?: boolean;
 }
 
+/** A node that is not fenced while it is unseen after a start. */
+export interface SparedNode {
+  readonly id: NodeId;
+  /** For operators, after "because". */
+  readonly cause: string;
+}
+
 /** Quorum options, named as in Corosync's votequorum. */
 export interface QuorumConfig extends BugInjection {
   readonly nodes: readonly QuorumNode[];
@@ -23,6 +30,10 @@ export interface QuorumConfig extends BugInjection {
   readonly twoNode: boolean;
   /** After a cluster start, there is no quorum until all nodes have been present together once. Needed with `twoNode`. */
   readonly waitForAll: boolean;
+  /** The operator has set `waitForAll` explicitly, so even the last survivor of two nodes waits (last-survivor.ts). */
+  readonly alwaysWaitsForAll?: boolean;
+  /** The last survivor waits for these, too. */
+  readonly spared?: readonly SparedNode[];
   /** Of two equal halves, the one with the lowest configured id is quorate. */
   readonly autoTieBreaker: boolean;
   /** Fencing is enabled and has a device. */

@@ -10,6 +10,7 @@
 import { isBugInjected } from "../injected-bug.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
+import { hasLastSurvivor, type Resumption, resumptionOf } from "./last-survivor.ts";
 import {
   continuesRecoveredView,
   formatContinuedReason,
@@ -32,14 +33,17 @@ export function evaluateQuorum(
   const config = effectiveQuorum(given, view);
   const count = countVotes(config, view, states);
   const recovery = recoveryOf(config, view, states);
-  const unstarted = startObstacle(config, view, states, count, recovery);
+  const resumption = isOverridden(view, states) ? undefined : resumptionOf(config, view, states);
+  const unstarted = startObstacle(config, view, states, count, { recovery, resumption });
   const recovered = unstarted === undefined && count.votes > 0 && isRecovered(recovery);
   const refused = view.backendQuorate === false;
   const arbiterResult = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
   const arbiter = recovered && arbiterResult === "wanted" && vote !== undefined ? "none" : arbiterResult;
   const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
-  const missing = findMissing(config, view, states, outvoted);
+  const missing = resumption?.resumes
+    ? [unseenPeer(config, view, states, resumption.peer)]
+    : findMissing(config, view, states, outvoted);
   const lacking =
     arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(config, arbiter, count, vote);
   const byOverride = recovered && arbiter === "none" && lacking !== undefined;
@@ -55,7 +59,7 @@ export function evaluateQuorum(
   const namesOverride =
     unstarted === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
   const steps = namesOverride ? "" : formatRecoverySteps(recovery);
-  const found = { obstacle: obstacle && `${obstacle}${steps}`, recovery, byOverride, isWhole };
+  const found = { obstacle: obstacle && `${obstacle}${steps}`, recovery, byOverride, isWhole, resumption };
   const reason = firstStart ?? reasonFor(found, primary, config, count, missing, arbiter);
   const isAdvised = namesOverride || recovery?.lossAccepted === false;
   return {
@@ -86,6 +90,7 @@ function reasonFor(
     readonly recovery: Recovery | undefined;
     readonly byOverride: boolean;
     readonly isWhole: boolean;
+    readonly resumption: Resumption | undefined;
   },
   primary: boolean,
   config: EffectiveQuorum,
@@ -93,8 +98,9 @@ function reasonFor(
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
 ): string {
-  const { obstacle, recovery, byOverride, isWhole } = found;
+  const { obstacle, recovery, byOverride, isWhole, resumption } = found;
   if (obstacle !== undefined) return obstacle;
+  if (!primary && resumption?.resumes) return resumingReason(nameOf(config, resumption.peer));
   if (!primary) {
     return blockedReason(
       config,
@@ -152,9 +158,9 @@ function startObstacle(
   view: View,
   states: readonly VoterState[],
   count: VoteCount,
-  recovery: Recovery | undefined,
+  { recovery, resumption }: { readonly recovery: Recovery | undefined; readonly resumption: Resumption | undefined },
 ): string | undefined {
-  if (hasRunningMember(view) || isOverridden(view, states)) return undefined;
+  if (hasRunningMember(view) || isOverridden(view, states) || resumption?.resumes) return undefined;
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
   const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
@@ -163,11 +169,12 @@ function startObstacle(
   if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +
-      `not seen yet: ${names(config, absent)}. Start them${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
+      `not seen yet: ${names(config, absent)}. ${resumption ? `${resumption.cause} ` : ""}` +
+      `Start ${absent.length === 1 ? names(config, absent) : "them"}${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
     );
   }
   const all = config.nodeVotes;
-  if (count.damaged.length > 0 && count.votes * 2 <= all) {
+  if (count.damaged.length > 0 && count.votes * 2 <= all && !hasLastSurvivor(config, view, states)) {
     const hint = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
     return (
       `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
@@ -242,6 +249,13 @@ function findMissing(
   return missing;
 }
 
+/** The peer of a last survivor. Its incarnation is unknown unless it has come and left, so any fence since this node's start counts. */
+function unseenPeer(config: EffectiveQuorum, view: View, states: readonly VoterState[], id: NodeId): MissingMember {
+  const leave = view.departures.find((departure) => departure.id === id && departure.cause === "left");
+  const incarnation = leave?.incarnation ?? 0;
+  return { id, incarnation, account: absenceCauseOf(config, view, states, id, incarnation, false) };
+}
+
 function absenceCauseOf(
   config: EffectiveQuorum,
   view: View,
@@ -295,6 +309,13 @@ function blockedReason(config: EffectiveQuorum, blocking: readonly MissingMember
     ? `Waiting for the confirmed fence; if it cannot succeed, ${confirm}.`
     : `There is no fence device to confirm that: start ${nodes} again, or ${confirm}.`;
   return `Nothing is started yet: ${nodes} may still run resources, and the nodes that are here have no majority without them. ${next}`;
+}
+
+function resumingReason(peer: string): string {
+  return (
+    `Nothing is started yet: this node ran last, and resumes when ${peer} has joined or is fenced. ${peer} has dc-deadtime to join. ` +
+    `A fence that fails is retried; if it cannot succeed, make sure that ${peer} is off and confirm it with "systole fence confirm ${peer}".`
+  );
 }
 
 function nameOf(config: EffectiveQuorum, id: NodeId): string {

@@ -399,6 +399,7 @@ function quorum(config: ConfigFile, nodes: readonly ConfiguredNode[], file: stri
     twoNode,
     // As votequorum does: two_node implies it.
     waitForAll: section.waitForAll ?? twoNode,
+    ...given({ alwaysWaitsForAll: section.waitForAll }),
     autoTieBreaker: section.autoTieBreaker ?? false,
     acceptLoss: section.acceptLoss ?? false,
   };

@@ -174,6 +174,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
         if (!this.#isPrimary && fence.want === "on" && isStorageLevel(levelOf(fence))) this.#refuseUnfencing(fence);
+        else if (switching?.result !== undefined && fence.phase === "delay") this.#readEarly(fence, switching.result);
         else if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
         else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
       }
@@ -259,13 +260,28 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
     const isRace = !isDecided && fence.isForAbsence && fence.action !== "on";
-    const waitMs = isRace
-      ? raceDelayMs(raceDelays?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment)
-      : 0;
-    if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
+    const delays = isRace ? raceDelays?.(cib) : undefined;
+    const waitMs = raceDelayMs(delays, self, this.#callers.idOf(fence.target), cib, this.#moment);
+    if (delays === undefined || waitMs === 0) return deviceDelayMs(device, fence.target, random);
+    if (waitMs > Math.min(delays.lowerMs, delays.higherMs)) this.#startEarlyReading(fence, device, waitMs);
     const why = "so that two partitioned nodes do not fence each other";
     this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");
     return waitMs;
+  }
+
+  /** A node without power is in no race, so the later of the two looks while it waits. One of several supplies proves nothing. */
+  #startEarlyReading(fence: Fence, device: FenceDevice, timeoutMs: number): void {
+    const isBusy = blockingUsers(this.#users, device, "off").length > 0;
+    if (isBusy || device.type === WATCHDOG || levelOf(fence).length > 1) return;
+    const reading = { device, target: fence.target, timeoutMs, attempts: 0, backoffMs: POLL_FIRST_MS };
+    fence.switching = new Switching({ ...reading, want: "off" }, this.#callers, this.#nowMs);
+  }
+
+  #readEarly(fence: Fence, { ok: isOff }: SwitchResult): void {
+    fence.switching = undefined;
+    if (!isOff) return;
+    this.#note(fence.target, "it reads as off already, so the delay ends", "info");
+    this.#waitEnded(fence);
   }
 
   #membersChanged(): void {
@@ -350,6 +366,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   #waitEnded(fence: Fence): void {
     fence.wakeMs = undefined;
+    fence.switching?.abort("the delay is over");
+    fence.switching = undefined;
     if (fence.phase === "settle") this.#readAgain(fence, 0);
     else fence.phase = "queue";
   }

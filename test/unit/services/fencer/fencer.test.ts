@@ -280,14 +280,16 @@ test("delays: the device's base delay, its random delay, and the requested one",
   assert.equal(perNode.fencer.deadlineMs(), 2000);
 });
 
-const DUEL = { raceDelays: () => ({ firstMs: 1_000, secondMs: 6_000 }) };
+const DUEL = { raceDelays: () => ({ lowerMs: 1_000, higherMs: 6_000 }) };
 
 test("of two nodes that can both go on alone, the one with the higher id waits longer, if no delay is configured", () => {
   const duel = (self: number, target: string, settings = {}, more = {}) => {
     const harness = new Harness(cib(device("power", settings) + device("spare")), 0.5, { self, ...DUEL });
     harness.members(self);
     harness.give({ type: "fence", target, action: "off", timeoutMs: 60_000, delayMs: 0, why: "it is lost", ...more });
-    return harness.calls.length === 1 ? 0 : (harness.fencer.deadlineMs() ?? 0) - harness.nowMs;
+    const beganMs = harness.nowMs;
+    while (!harness.calls.some(({ call }) => call.verb === "setPower")) harness.tick();
+    return harness.nowMs - beganMs;
   };
   assert.equal(duel(1, "n2"), 1_000);
   assert.equal(duel(2, "n1"), 6_000);
@@ -296,6 +298,20 @@ test("of two nodes that can both go on alone, the one with the higher id waits l
   assert.equal(duel(2, "n1", { pcmk_delay_base: "n2:3s" }), 0);
   assert.equal(duel(2, "n1", {}, { isDecided: true }), 0);
   assert.equal(duel(1, "n2", {}, { isDecided: true, delayMs: 15_000 }), 15_000);
+});
+
+test("the later of two nodes reads the power while it waits, and only an off ends its delay", () => {
+  const afterReading = (power: "on" | "off" | "unknown") => {
+    const harness = new Harness(cib(device("power")), 0.5, { self: 2, ...DUEL });
+    harness.members(2);
+    harness.fence("off", { target: "n1" });
+    harness.power(power);
+    assert.deepEqual(harness.outcomes, []);
+    return harness.log;
+  };
+  assert.deepEqual(afterReading("off"), ["n2 power power n1", "n2 power setPower off n1"]);
+  assert.deepEqual(afterReading("on"), ["n2 power power n1"]);
+  assert.deepEqual(afterReading("unknown"), ["n2 power power n1"]);
 });
 
 test("a node that returns before any switching is left alone; the device configured at that time is used", () => {

@@ -1,0 +1,40 @@
+// Finds the side of an even split that runs the services. It gets a head start: for the arbiter's vote, and in the fence race (fencer/fence-race.ts).
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { NodeId, View } from "../kernel/membership/view.ts";
+import { nodeState } from "./attributes/edits.ts";
+import { isActive, isPromotedOn } from "./controller/status/history.ts";
+
+type Side = readonly { readonly id: NodeId }[];
+
+/** By resource history. Cached, because two nodes compare after every change of the status. */
+const weights = new WeakMap<Element, number>();
+
+/** A promoted instance counts twice, so it decides between two sides that run the same clone. */
+function weightOn(cib: Element, id: NodeId): number {
+  const resources = childNamed(childNamed(nodeState(cib, `${id}`), "lrm"), "lrm_resources");
+  let total = 0;
+  for (const history of childrenNamed(resources, "lrm_resource")) {
+    let weight = weights.get(history);
+    if (weight === undefined) {
+      weight = isActive(history) ? 1 + Number(isPromotedOn(cib, `${id}`, history.attributes["id"] ?? "")) : 0;
+      weights.set(history, weight);
+    }
+    total += weight;
+  }
+  return total;
+}
+
+export function runsMoreServices(cib: Element, side: Side, other: Side): boolean {
+  const weightOf = (nodes: Side) => nodes.reduce((sum, { id }) => sum + weightOn(cib, id), 0);
+  return weightOf(side) > weightOf(other);
+}
+
+/**
+ * How long a half waits before it asks the arbiter. The halves notice a partition less than one detection timeout apart, and a watchdog's lease outlasts
+ * three. Only the register decides, so halves that disagree about the services do no harm.
+ */
+export function voteDelayMs(cib: Element, view: View, detectionTimeoutMs: number): number {
+  const rivals = view.departures.filter(({ cause }) => cause !== "left");
+  return runsMoreServices(cib, rivals, view.members) ? detectionTimeoutMs : 0;
+}

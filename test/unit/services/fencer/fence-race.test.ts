@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import type { Element } from "../../../../runtime/kernel/cib/element.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
+import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
+import { voteDelayMs } from "../../../../runtime/services/even-split.ts";
+import { FenceRace, settledDelays } from "../../../../runtime/services/fencer/fence-race.ts";
+
+const DETECTION_MS = 1_000;
+const TURN_MS = 5_000;
+const QUORUM = {
+  nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
+  twoNode: true,
+  waitForAll: true,
+  autoTieBreaker: false,
+  fencing: true,
+  acceptLoss: false,
+};
+
+/** The last operation of each resource, on n1 and on n2. */
+function cibWith(...nodes: readonly (readonly string[])[]): Element {
+  const history = (operation: string, at: number) =>
+    `<lrm_resource id="r${at}" class="ocf"><lrm_rsc_op id="last" operation="${operation}" call-id="1" rc-code="0" op-status="0"/></lrm_resource>`;
+  const states = nodes.map(
+    (operations, at) =>
+      `<node_state id="${at + 1}"><lrm><lrm_resources>${operations.map(history).join("")}</lrm_resources></lrm></node_state>`,
+  );
+  return parseXml(`<cib><status>${states.join("")}</status></cib>`);
+}
+
+const ON_LOWER = cibWith(["start"], ["stop"]);
+const ON_HIGHER = cibWith(["stop"], ["start"]);
+
+function standing(ids: readonly number[], { levels = [6, 6], incarnation = 1 } = {}): QuorumState {
+  const chain = { incarnation, primaryNumber: 1, seniority: 1 };
+  const members = ids.map((id) => ({ id, featureLevel: levels[id - 1] ?? 0, ...chain }));
+  const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
+  return { ...initialQuorumState(view, 1), established: true, primary: ids.length === 2 };
+}
+
+function raceOn(self: number): FenceRace {
+  return new FenceRace({ self, quorum: () => QUORUM, detectionTimeoutMs: DETECTION_MS });
+}
+
+test("the node with more services goes first, a promoted instance counts more, and the lower id wins a tie", () => {
+  const delays = (cib: Element, levels = [6, 6]) =>
+    Object.values(settledDelays(cib, standing([1, 2], { levels }).view, DETECTION_MS));
+
+  assert.deepEqual(delays(ON_LOWER), [1_000, 6_000]);
+  assert.deepEqual(delays(ON_HIGHER), [6_000, 1_000]);
+  assert.deepEqual(delays(cibWith(["start"], ["start"])), [1_000, 6_000]);
+  assert.deepEqual(delays(cibWith(["start"], ["promote"])), [6_000, 1_000]);
+  // An earlier release keeps its turn.
+  assert.deepEqual(delays(ON_HIGHER, [5, 6]), [1_000, 6_000]);
+  assert.deepEqual(delays(ON_HIGHER, [6, 5]), [11_000, 6_000]);
+});
+
+test("two nodes that learn of a move less than a turn apart never have the same turn, whenever they are partitioned", () => {
+  const delayOf = (self: number, [from, to]: readonly [Element, Element], movedMs: number, splitMs: number) => {
+    const race = raceOn(self);
+    race.observe(from, standing([1, 2]), -60_000);
+    if (movedMs <= splitMs) race.observe(to, standing([1, 2]), movedMs);
+    race.observe(to, standing([self]), splitMs);
+    const delays = race.delays(to, splitMs + 60_000) ?? assert.fail();
+    return self === 1 ? delays.lowerMs : delays.higherMs;
+  };
+
+  for (const move of [[ON_LOWER, ON_HIGHER] as const, [ON_HIGHER, ON_LOWER] as const]) {
+    for (const lagMs of [-4_900, -100, 0, 100, 4_900]) {
+      for (let splitMs = -5_000; splitMs <= 16_000; splitMs += 50) {
+        const headStartMs = delayOf(1, move, 0, splitMs) - delayOf(2, move, lagMs, splitMs);
+        assert.ok(Math.abs(headStartMs) >= TURN_MS, `lag ${lagMs}, split at ${splitMs}`);
+        if (splitMs === 16_000) assert.equal(headStartMs, move[1] === ON_HIGHER ? TURN_MS : -TURN_MS);
+      }
+    }
+  }
+});
+
+test("a swap survives a new view of the same incarnations, and begins again when the peer has restarted", () => {
+  const race = raceOn(2);
+  race.observe(ON_HIGHER, standing([1, 2]), 0);
+  race.observe(ON_HIGHER, standing([2]), 60_000);
+
+  race.observe(ON_HIGHER, standing([1, 2]), 61_000);
+  assert.equal(race.delays(ON_HIGHER, 61_000)?.higherMs, 1_000);
+  race.observe(ON_HIGHER, standing([1, 2], { incarnation: 2 }), 62_000);
+  assert.equal(race.delays(ON_HIGHER, 62_000)?.higherMs, 6_000);
+});
+
+test("a half lets the other ask the arbiter first only if that runs more services, and has not left", () => {
+  const delayOfLower = (cib: Element, cause: "silent" | "left") =>
+    voteDelayMs(cib, { ...standing([1]).view, departures: [{ id: 2, incarnation: 1, cause }] }, DETECTION_MS);
+
+  assert.equal(delayOfLower(ON_HIGHER, "silent"), DETECTION_MS);
+  assert.equal(delayOfLower(ON_HIGHER, "left"), 0);
+  assert.equal(delayOfLower(ON_LOWER, "silent"), 0);
+});
