@@ -92,7 +92,9 @@ export class Scenario {
   }
 
   runsAllOn(nodes: readonly Computer[]): boolean {
-    return singleResources(this.world.dials).every((service) => nodes.some((node) => node.state(service) === "running"));
+    return singleResources(this.world.dials).every((service) =>
+      nodes.some((node) => node.state(service) === "running"),
+    );
   }
 
   assertNoViolation(): void {

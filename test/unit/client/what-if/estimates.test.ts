@@ -39,5 +39,14 @@ test("a fence counts with the delay that the fencer would wait", OPTIONS, () => 
   assert.equal(fenceMs({}, "n2"), 0);
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_base: "n1:0s;n2:7s" }) }, "n2"), 7_000);
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_max: "10s" }) }, "n2"), 5_000);
-  assert.deepEqual([fenceMs({ count: 2 }, "n2"), fenceMs({ count: 2 }, "n1")], [1_000, 6_000]);
+
+  // The standby has the later turn, except beside an earlier release.
+  const pairMs = (featureLevel: number) => {
+    const before = (cluster: { featureLevel: number }) => {
+      cluster.featureLevel = featureLevel;
+    };
+    return ["n1", "n2"].map((node) => fenceMs({ count: 2, before }, node));
+  };
+  assert.deepEqual(pairMs(6), [6_000, 6_000]);
+  assert.deepEqual(pairMs(5), [6_000, 1_000]);
 });
