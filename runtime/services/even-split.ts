@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { NodeId, View } from "../kernel/membership/view.ts";
+import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import { nodeState } from "./attributes/edits.ts";
 import { isActive, isPromotedOn } from "./controller/status/history.ts";
 
@@ -35,6 +36,9 @@ export function runsMoreServices(cib: Element, side: Side, other: Side): boolean
  * three. Only the register decides, so halves that disagree about the services do no harm.
  */
 export function voteDelayMs(cib: Element, view: View, detectionTimeoutMs: number): number {
-  const rivals = view.departures.filter(({ cause }) => cause !== "left");
+  // A half that has just started knows nothing, and lets a running one go first.
+  if (!hasRunningMember(view)) return detectionTimeoutMs;
+
+  const rivals = view.departures.filter(({ cause }) => cause !== "left" && cause !== "restarted");
   return runsMoreServices(cib, rivals, view.members) ? detectionTimeoutMs : 0;
 }

@@ -170,7 +170,7 @@ function startObstacle(
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +
       `not seen yet: ${names(config, absent)}. ${resumption ? `${resumption.cause} ` : ""}` +
-      `Start ${absent.length === 1 ? names(config, absent) : "them"}${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
+      `Start them${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
     );
   }
   const all = config.nodeVotes;

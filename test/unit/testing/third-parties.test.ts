@@ -82,18 +82,20 @@ test("of two partitions, only the one with the arbiter's vote continues", async 
 });
 
 test("an arbiter that votes for both partitions causes a split brain, which is detected", async () => {
+  // Both ask at the same moment only if neither runs more than the other.
+  const resources = { web, shop: { agent: dummy, prefers: "n2" } };
   const runScenario = async (seed: number): Promise<void> => {
     const bad = { arbiter: compares, ...setup };
-    const cluster = await testCluster({ ...twoPartitions(seed), arbiter: bad, fencing: "watchdog" });
+    const cluster = await testCluster({ ...twoPartitions(seed), resources, arbiter: bad, fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();
   };
   const ends = await Promise.allSettled(SEEDS.map(runScenario));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [String(end.reason)] : []));
   assert.notEqual(errors.length, 0);
-  for (const error of errors) assert.match(error, /^Error: web is active on n1 and n2\.\n/);
+  for (const error of errors) assert.match(error, /^Error: (web|shop) is active on n1 and n2\.\n/);
   for (const seed of SEEDS) {
-    const cluster = await testCluster({ ...twoPartitions(seed), fencing: "watchdog" });
+    const cluster = await testCluster({ ...twoPartitions(seed), resources, fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();
   }

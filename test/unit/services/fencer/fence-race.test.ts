@@ -88,11 +88,16 @@ test("a swap survives a new view of the same incarnations, and begins again when
   assert.equal(race.delays(ON_HIGHER, 62_000)?.higherMs, 6_000);
 });
 
-test("a half lets the other ask the arbiter first only if that runs more services, and has not left", () => {
-  const delayOfLower = (cib: Element, cause: "silent" | "left") =>
+test("a half lets the other ask the arbiter first if that runs more services and has not ended, or if it has just started itself", () => {
+  const delayOfLower = (cib: Element, cause: "silent" | "left" | "restarted") =>
     voteDelayMs(cib, { ...standing([1]).view, departures: [{ id: 2, incarnation: 1, cause }] }, DETECTION_MS);
 
   assert.equal(delayOfLower(ON_HIGHER, "silent"), DETECTION_MS);
   assert.equal(delayOfLower(ON_HIGHER, "left"), 0);
+  assert.equal(delayOfLower(ON_HIGHER, "restarted"), 0);
   assert.equal(delayOfLower(ON_LOWER, "silent"), 0);
+
+  const { view } = standing([1]);
+  const started = { ...view, members: view.members.map((member) => ({ ...member, seniority: 0 })) };
+  assert.equal(voteDelayMs(cibWith(), started, DETECTION_MS), DETECTION_MS);
 });
