@@ -8,6 +8,7 @@ import { MAX_CIB_FILE_BYTES } from "../../cib-file.ts";
 
 /** See runtime/packaging/pacemaker-tools/links. */
 const PACKAGE_DIRECTORY = "/usr/lib/systole-pacemaker-tools";
+/** Generous, because crm_simulate plans a whole CIB. It only keeps a daemon that hangs from hanging the command. */
 const TIMEOUT_MS = 120_000;
 /** With these, a tool would read a file or another machine instead of the running cluster. */
 const REDIRECTION = /^CIB_/;

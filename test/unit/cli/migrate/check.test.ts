@@ -7,6 +7,7 @@ import { formatCheck } from "../../../../runtime/cli/migrate/check/format.ts";
 import { type PacemakerPlanner, planWithSystole } from "../../../../runtime/cli/migrate/check/plans.ts";
 import type { Choices } from "../../../../runtime/cli/migrate/types.ts";
 import { uncarriedProblems } from "../../../../runtime/client/cib/carried-state.ts";
+import { verifyCib } from "../../../../runtime/client/cib/verify.ts";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import {
@@ -122,7 +123,7 @@ test("without Pacemaker's plan, the report does not claim that the plans are the
   assert.ok([report.now, ...report.losses].every((one) => one.differences === undefined));
 });
 
-test("a saved CIB's tickets and attributes are reported, unless the cluster has them", () => {
+test("a saved CIB's tickets and attributes are reported, unless the cluster has them", async () => {
   const tickets = '<ticket_state id="siteA" granted="true"/><ticket_state id="siteB" granted="false"/>';
   const { cibXml } = surveyOf({ tickets, attributes: { n1: { ready: "hunter22", "#feature-set": "3" } } });
   const saved = parseXml(cibXml);
@@ -131,4 +132,5 @@ test("a saved CIB's tickets and attributes are reported, unless the cluster has 
   assert.match(ticket?.text ?? "", /: siteA\./);
   assert.match(attribute?.text ?? "", /: ready\./);
   assert.deepEqual(uncarriedProblems(saved, saved), []);
+  assert.equal((await verifyCib(saved)).filter(({ code }) => code === "state-not-carried").length, 2);
 });
