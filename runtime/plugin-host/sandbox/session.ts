@@ -13,6 +13,7 @@ import { GuestChild } from "./child.ts";
 import { type GuestLine, readGuestLine } from "./guest-messages.ts";
 import { handleRequest } from "./host-calls.ts";
 import type { GuestSockets } from "./host-method.ts";
+import { privateBytes, processTree } from "./memory.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
 import { WAITING_METHODS } from "./stream-calls.ts";
@@ -104,6 +105,7 @@ export class GuestSession {
   #over: string | undefined;
   #isLate = false;
   #slowdown = 1;
+  #runtimeBytes: number | undefined;
   /** Cancels the timeout of the pending ping. Undefined if none is pending. */
   #cancelPingTimeout: (() => void) | undefined;
   #stopHangLimit: (() => void) | undefined;
@@ -131,6 +133,11 @@ export class GuestSession {
 
   get pid(): number | undefined {
     return this.#child.pid;
+  }
+
+  /** The memory that the process used before it got its plugin. Undefined until the handshake. */
+  get runtimeBytes(): number | undefined {
+    return this.#runtimeBytes;
   }
 
   /** The guest is alive, and no ping is pending. */
@@ -285,6 +292,7 @@ export class GuestSession {
       }
       this.#stopStartLimit();
       this.#slowdown = slowdownOf(this.pid === undefined ? undefined : activityOf(this.pid));
+      this.#runtimeBytes = this.pid === undefined ? 0 : privateBytes(processTree(this.pid));
       this.#handshakeResolvers.resolve();
       this.#handshakeResolvers = undefined;
       return;

@@ -1,4 +1,5 @@
-// Enforces a guest's memory limit from its start, by polling and by a cgroup.
+// Enforces a guest's memory limit from its start, by polling and by a cgroup. The runtime's share depends on the machine (an emulator
+// multiplies it), so only what the plugin adds is counted.
 
 import { type ControlGroup, confine } from "./cgroup.ts";
 import { privateBytes, processTree } from "./memory.ts";
@@ -13,18 +14,23 @@ export function watchGuest(session: GuestSession, limitMiB: number, busy: () => 
   if (pid === undefined) return undefined;
   let group: ControlGroup | undefined;
   let innermost: number | undefined;
+  const processBytes = (): number => {
+    // The wrapper processes do not grow, and reading them costs half a monitor.
+    const bytes = innermost === undefined ? 0 : privateBytes(processTree(innermost));
+    if (bytes > 0) return bytes;
+    const tree = processTree(pid);
+    // By now the guest has been started.
+    group ??= confine(tree, limitMiB);
+    innermost = tree.at(-1);
+    return privateBytes(tree);
+  };
+
   const watch = watchMemory({
     limitBytes: limitMiB * MEBIBYTE,
     busy,
     sample: () => {
-      // The wrapper processes do not grow, and reading them costs half a monitor.
-      const bytes = innermost === undefined ? 0 : privateBytes(processTree(innermost));
-      if (bytes > 0) return bytes;
-      const tree = processTree(pid);
-      // By now the guest has been started.
-      group ??= confine(tree, limitMiB);
-      innermost = tree.at(-1);
-      return privateBytes(tree);
+      const bytes = processBytes();
+      return bytes - (session.runtimeBytes ?? bytes);
     },
     onExceeded: (bytes) =>
       session.end(`used ${Math.ceil(bytes / MEBIBYTE)} MiB of memory, more than its memoryLimitMiB of ${limitMiB}`),
