@@ -1,4 +1,4 @@
-// The dependencies of the Debian package.
+// The dependencies of the packages.
 
 /** Libraries of Node.js and Deno, and groupadd and useradd for the installation. */
 const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
@@ -7,6 +7,20 @@ const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
 const AGENT_TOOLS = ["iproute2", "iputils-arping", "iputils-ping", "mount", "procps"];
 
 export const DEPENDS: readonly string[] = [...RUNTIME, ...AGENT_TOOLS];
+
+/** The same for an RPM. Where two names are given, Red Hat has the first, and SUSE the second. */
+export const RPM_REQUIRES: readonly string[] = [
+  "glibc >= 2.28",
+  "libstdc++.so.6()(64bit)",
+  "libgcc_s.so.1()(64bit)",
+  "(shadow-utils or shadow)",
+  "(iproute or iproute2)",
+  "iputils",
+  "util-linux",
+  "(procps-ng or procps)",
+  "coreutils",
+  "grep",
+];
 
 /** The outer sandbox. Plugins also run without it, and on kernels where it does not work. */
 export const RECOMMENDS: readonly string[] = ["bubblewrap"];

@@ -1,9 +1,9 @@
-// Tests the Debian package with real dpkg and systemd: install, start, upgrade while a service runs, and removal.
+// Tests the Debian package and the RPM with real dpkg, rpm and systemd: install, start, upgrade while a service runs, and removal.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { machine, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { releaseVersion } from "../../runtime/os/version.ts";
@@ -18,6 +18,7 @@ import { requires } from "../lab/requires.ts";
 
 const skip = requires(...SYSTEMD, "overlays", {
   dpkg: "dpkg",
+  rpmbuild: "rpm",
   pcs: "pcs",
   cibadmin: "pacemaker-cli-utils",
   openssl: "openssl",
@@ -26,15 +27,15 @@ const skip = requires(...SYSTEMD, "overlays", {
 const output = mkdtempSync(join(tmpdir(), "systole-debian-"));
 after(() => rmSync(output, { recursive: true, force: true }));
 
-/** The files of both packages, which the first call builds. */
-function packages(): { readonly main: string; readonly tools: string } {
+/** The files of the packages, which the first call builds. */
+function packages(): { readonly main: string; readonly tools: string; readonly rpm: string } {
   const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
   const main = join(output, `systole_${releaseVersion()}_${architecture}.deb`);
   const tools = join(output, `systole-pacemaker-tools_${releaseVersion()}_all.deb`);
 
-  const args = ["--import", "tsx", "runtime/packaging/debian.ts", "--quick", "--folder", output];
+  const args = ["--import", "tsx", "runtime/packaging/main.ts", "--quick", "--rpm", "--folder", output];
   if (!existsSync(tools)) execFileSync(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
-  return { main, tools };
+  return { main, tools, rpm: join(output, `systole-${releaseVersion()}-1.${machine()}.rpm`) };
 }
 
 /** n1 gets the package; the others run the local build. */
@@ -185,7 +186,45 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   assert.equal(run("sh", "-c", left), "/etc/systole/node.json");
 });
 
-test("lintian finds no error", { skip: requires({ dpkg: "dpkg", lintian: "lintian" }) }, () => {
+test("the RPM has the files of the Debian package, and is upgraded while a service runs", { skip }, async (t) => {
+  const { main, rpm } = packages();
+  const listed = (script: string, file: string) =>
+    execFileSync("sh", ["-c", script, file], { encoding: "utf8", maxBuffer: 2 ** 24 }).split("\n");
+  const inRpm = new Set(listed('rpm --query --list --package "$0"', rpm));
+  const inDebian = listed(`dpkg-deb --fsys-tarfile "$0" | tar --list | grep -v '/$' | cut -c2-`, main);
+  assert.deepEqual(inDebian.filter((path) => !inRpm.has(path)).sort(), [
+    "/usr/share/doc/systole/changelog.gz",
+    "/usr/share/lintian/overrides/systole",
+    "/usr/share/zsh/vendor-completions/_systole",
+  ]);
+
+  const { cluster, one, two, three, run } = await begin(t);
+  // Debian's own packages are not in this database, so no dependency could be met.
+  const manage = (...args: string[]) => run("rpm", "--dbpath", "/var/lib/test-rpm", "--nodeps", ...args);
+  const pid = () => run("systemctl", "show", "--value", "--property=MainPID", "systole");
+  manage("--install", rpm);
+  assert.equal(manage("--verify", "systole"), "");
+  assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
+  run("cp", one.configPath, "/etc/systole/node.json");
+  run("systemctl", "start", "systole");
+  await cluster.together(...cluster.nodes);
+  await cluster.give(two, appConfiguration(cluster, one));
+  await cluster.runs(two, "app", (on) => on === "n1");
+  const before = { node: pid(), service: await processesOf(cluster, one, "sleep") };
+
+  // A reinstallation runs the scripts of an upgrade, also those of the package that goes.
+  assert.match(manage("--reinstall", rpm), /systole stop --keep-services && systemctl start systole/);
+  assert.deepEqual({ node: pid(), service: await processesOf(cluster, one, "sleep") }, before);
+  run("test", "-x", run("readlink", `/proc/${pid()}/exe`));
+
+  manage("--erase", "systole");
+  await cluster.together(two, three);
+  await cluster.runs(two, "app", (on) => on !== "n1");
+  const left = "ls -d /usr/lib/systole /usr/bin/systole /etc/systole/* 2>/dev/null || true";
+  assert.equal(run("sh", "-c", left), "/etc/systole/node.json");
+});
+
+test("lintian finds no error", { skip: requires({ dpkg: "dpkg", rpmbuild: "rpm", lintian: "lintian" }) }, () => {
   const { main, tools } = packages();
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";

@@ -42,6 +42,7 @@ const LONG = [
   "process/docs.test.ts",
   "interop/front-ends.test.ts",
   "interop/debian-package.test.ts",
+  "interop/arm64-package.test.ts",
   "conformance/templates.test.ts",
   "interop/database-operations.test.ts",
   "interop/postgresql.test.ts",

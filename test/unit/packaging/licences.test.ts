@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { licences, packages } from "../../../runtime/packaging/licences.ts";
 import { ROOT } from "../../docs/pages.ts";
 
-test("every bundled component is listed with its licence", () => {
-  const brought = packages(ROOT);
+test("every bundled component is listed with its licence", async () => {
+  const brought = await packages(ROOT, process.arch);
   const text = licences(ROOT, brought, "The licence of Node.js");
   assert.ok(brought.length > 20);
   assert.ok(!brought.some(({ name }) => name === "typescript"), "what only developers need stays out");
