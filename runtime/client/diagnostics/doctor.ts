@@ -1,15 +1,18 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
 import { findingsOf, outageFindings } from "../../model/status/check.ts";
 import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { settingsWithoutEffect } from "../../model/status/unused.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { checkMachine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import { problemsOf } from "../change/agent-check.ts";
@@ -36,6 +39,8 @@ export interface Checkup {
   readonly warnings?: readonly string[];
   /** Deprecated parameters in use, each with the command to run. */
   readonly deprecations?: readonly string[];
+  /** The settings without effect that are too harmless for a finding. */
+  readonly unused?: readonly string[];
 }
 
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
@@ -50,7 +55,10 @@ export async function checkup(connection: Connection): Promise<Checkup> {
   const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   const warnings = findingsOf(statusOfReport(status)).map(({ text }) => text);
   const deprecations = await deprecationsIn(connection, status.cib);
-  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings, deprecations };
+  const unused = settingsWithoutEffect(configurationAt(status.cib, momentNow())).filter(
+    (text) => !warnings.includes(text),
+  );
+  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings, deprecations, unused };
 }
 
 /** A configuration that cannot be checked must not hide the findings. */

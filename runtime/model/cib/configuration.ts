@@ -14,6 +14,8 @@ import type { Moment } from "./moment.ts";
 
 export interface Configuration {
   readonly element: Element;
+  /** Before the upgrade of its schema. Default: `element`. */
+  readonly written?: Element;
   /** For `readSets`. Its time gives the same date rule results as the requested moment. */
   readonly input: RuleInput;
 }
@@ -78,7 +80,7 @@ export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: 
   let reading = known.readings.get(results);
   if (reading === undefined) {
     if (known.readings.size >= MAX_READINGS) known.readings.clear();
-    reading = { element: known.element, input };
+    reading = { element: known.element, written: childNamed(cib, "configuration") ?? EMPTY, input };
     known.readings.set(results, reading);
   }
   return reading;

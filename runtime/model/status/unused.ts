@@ -2,45 +2,112 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { valuesOf } from "../cib/attribute-sets.ts";
-import { cachedPerConfiguration } from "../cib/configuration.ts";
+import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";
+import { propertiesIn } from "../cib/properties.ts";
+import { isResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
 import { dormantSettings } from "../records/activation.ts";
-import { isTrue } from "../values/text.ts";
+import { INERT_OPERATION_META, INERT_PROPERTIES, INERT_RESOURCE_META, inertPart } from "../validate/inert-options.ts";
+import { compareText, isTrue } from "../values/text.ts";
+import { named } from "./problems/problem.ts";
 
-/** The others without effect are records of Pacemaker, or tune parts of it that do not exist here. Nobody relies on them. */
-const IGNORED_PROPERTIES = [
+type Option = readonly [name: string, value: string];
+
+/** An operator may rely on these. The other properties without effect tune parts of Pacemaker that do not exist here. */
+const MISLEADING_PROPERTIES: ReadonlySet<string> = new Set([
   "crmd-transition-delay",
   "fencing-max-attempts",
   "load-threshold",
   "node-action-limit",
   "stonith-max-attempts",
   "transition-delay",
-];
+]);
 
-export const unusedSettings = cachedPerConfiguration(({ element, input }): readonly string[] => {
-  const properties = valuesOf(childNamed(element, "crm_config"), "cluster_property_set", input);
-  const texts = dormantSettings(element).map(
+/** All settings of a configuration that have no effect, each with what to do. */
+export function settingsWithoutEffect(configuration: Configuration): readonly string[] {
+  return [...ignoredOptions(configuration), ...ignoredCapacities(configuration)];
+}
+
+/** The part of `settingsWithoutEffect` that is worth a warning in every status. */
+export const unusedSettings = cachedPerConfiguration((configuration): readonly string[] => [
+  ...dormantProperties(configuration),
+  ...ignoredAcls(configuration),
+  ...ignoredProperties(configuration)
+    .filter(([name]) => MISLEADING_PROPERTIES.has(name))
+    .map(propertyText),
+  ...ignoredCapacities(configuration),
+]);
+
+/** `settingsWithoutEffect` without the capacities, of which the validation warns. */
+export const ignoredOptions = cachedPerConfiguration((configuration): readonly string[] => [
+  ...dormantProperties(configuration),
+  ...ignoredAcls(configuration),
+  ...ignoredProperties(configuration).map(propertyText),
+  ...ignoredMetaAttributes(configuration),
+]);
+
+function dormantProperties({ element }: Configuration): string[] {
+  return dormantSettings(element).map(
     ({ name, value, effect }) =>
       `The property ${name}=${value} is not active, because an earlier release stored it and ignored it. Once it is active, ${effect}. Activate it with "${commandLine("property", "set", name, value)}".`,
   );
+}
 
-  if (isTrue(properties.get("enable-acl")) || (childNamed(element, "acls")?.children.length ?? 0) > 0) {
-    texts.push(
-      `ACLs are configured, but not enforced. Grant access by Unix group ("${commandLine("docs", "access")}"), and remove the ACLs and enable-acl.`,
-    );
-  }
+function ignoredAcls(configuration: Configuration): string[] {
+  const hasAcls = (childNamed(configuration.element, "acls")?.children.length ?? 0) > 0;
+  if (!hasAcls && !isTrue(propertiesIn(configuration).values.get("enable-acl"))) return [];
+  return [
+    `ACLs are configured, but not enforced. Grant access by Unix group ("${commandLine("docs", "access")}"), and remove the ACLs and enable-acl.`,
+  ];
+}
 
-  for (const name of IGNORED_PROPERTIES.filter((one) => properties.has(one)))
-    texts.push(`The property ${name} has no effect. Remove it with "${commandLine("property", "delete", name)}".`);
+/** As they are written: the schema upgrade renames and drops some. */
+function ignoredProperties({ element, written = element, input }: Configuration): Option[] {
+  const values = valuesOf(childNamed(written, "crm_config"), "cluster_property_set", input);
+  const ignored = [...values].filter(([name, value]) => inertPart(INERT_PROPERTIES, name, value) !== undefined);
+  return ignored.sort(([one], [other]) => compareText(one, other));
+}
 
-  const strategy = properties.get("placement-strategy")?.toLowerCase() ?? "default";
-  if (strategy === "default" && childNamed(element, "nodes")?.children.some(hasCapacity)) {
-    texts.push(
-      `Capacities are configured, but ignored, so nodes may be overcommitted. Enforce them with "${commandLine("property", "set", "placement-strategy", "balanced")}", or remove them.`,
-    );
-  }
-  return texts;
-});
+function propertyText([name, value]: Option): string {
+  return `The property ${inertPart(INERT_PROPERTIES, name, value)} has no effect. Remove it with "${commandLine("property", "delete", name)}".`;
+}
+
+/** One message for each option of resources and operations, with the resources that have it. */
+function ignoredMetaAttributes({ element }: Configuration): string[] {
+  const owners = new Map<string, Set<string>>();
+
+  const visit = (part: Element, above: string): void => {
+    const owner = isResource(part) || part.name === "template" ? (part.attributes["id"] ?? "") : above;
+    const isOfOperations = part.name === "op" || part.name === "op_defaults";
+    for (const [name, value] of optionsOf(part)) {
+      const setting = inertPart(isOfOperations ? INERT_OPERATION_META : INERT_RESOURCE_META, name, value);
+      if (setting !== undefined) owners.set(setting, (owners.get(setting) ?? new Set()).add(owner));
+    }
+    for (const child of part.children) visit(child, owner);
+  };
+  for (const name of ["resources", "rsc_defaults", "op_defaults"])
+    for (const section of childrenNamed(element, name)) visit(section, "the defaults");
+
+  return [...owners].map(([setting, ids]) => `The option ${setting} has no effect. Remove it from ${named([...ids])}.`);
+}
+
+/** Whatever their rules say. An operation also has options as attributes. */
+function optionsOf(part: Element): Option[] {
+  const pairs = childrenNamed(part, "meta_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
+  return [
+    ...(part.name === "op" ? Object.entries(part.attributes) : []),
+    ...pairs.map(({ attributes: { name = "", value = "" } }) => [name, value] as const),
+  ];
+}
+
+function ignoredCapacities(configuration: Configuration): string[] {
+  const nodes = childNamed(configuration.element, "nodes")?.children ?? [];
+  const strategy = propertiesIn(configuration).values.get("placement-strategy")?.toLowerCase() ?? "default";
+  if (strategy !== "default" || !nodes.some(hasCapacity)) return [];
+  return [
+    `Capacities are configured, but ignored, so nodes may be overcommitted. Enforce them with "${commandLine("property", "set", "placement-strategy", "balanced")}", or remove them.`,
+  ];
+}
 
 function hasCapacity(node: Element): boolean {
   return childrenNamed(node, "utilization").some(({ children }) => children.length > 0);

@@ -6,6 +6,7 @@
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";
 import { safetyKindOf } from "../records/safety-state.ts";
+import { isNegative } from "../values/duration.ts";
 import type { Problems } from "./problem.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";
@@ -17,10 +18,10 @@ function anyCase(kind: ValueKind): ValueKind {
 
 const ANY_ROLE = anyCase(oneOf("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"));
 
-/** A duration, or 0 or -1 for "never". */
-const LIMITED_DURATION: ValueKind = {
+/** A negative one is derived from the watchdog. */
+const WATCHDOG_DURATION: ValueKind = {
   wanted: DURATION.wanted,
-  accepts: (value) => DURATION.accepts(value) || INTEGER.accepts(value),
+  accepts: (value) => DURATION.accepts(value) || INTEGER.accepts(value) || isNegative(value),
 };
 
 const INSTANCES: ValueKind = {
@@ -57,7 +58,7 @@ const PROPERTIES = {
   "fencing-max-attempts": OPTION_SCORE,
   "fencing-reaction": anyCase(oneOf("stop", "panic")),
   "fencing-timeout": DURATION,
-  "fencing-watchdog-timeout": LIMITED_DURATION,
+  "fencing-watchdog-timeout": WATCHDOG_DURATION,
   "have-watchdog": LOOSE_BOOLEAN,
   "join-finalization-timeout": DURATION,
   "join-integration-timeout": DURATION,
@@ -88,7 +89,7 @@ const PROPERTIES = {
   "stonith-enabled": LOOSE_BOOLEAN,
   "stonith-max-attempts": OPTION_SCORE,
   "stonith-timeout": DURATION,
-  "stonith-watchdog-timeout": LIMITED_DURATION,
+  "stonith-watchdog-timeout": WATCHDOG_DURATION,
   "stop-all-resources": LOOSE_BOOLEAN,
   "stop-orphan-actions": LOOSE_BOOLEAN,
   "stop-orphan-resources": LOOSE_BOOLEAN,

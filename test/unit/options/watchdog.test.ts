@@ -39,7 +39,7 @@ test("0 arms and starts nothing; a value that is set later does both", async () 
   const cluster = await start({ [TIMEOUT]: "0" });
   assert.deepEqual([cluster.hosts, cluster.armed], [[], []]);
 
-  await cluster.change(propertyEdits(cluster.cib, TIMEOUT, "-1"));
+  await cluster.change(propertyEdits(cluster.cib, TIMEOUT, "-1s"));
   assert.deepEqual([cluster.hosts, cluster.armed], [["n1"], ALL]);
 });
 

@@ -17,6 +17,7 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
     readiness,
     warnings = [],
     deprecations = [],
+    unused = [],
   } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
     if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
     throw error;
@@ -24,16 +25,18 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
 
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
   const allClear =
-    caveats.length + warnings.length + deprecations.length === 0 ? "Nothing is wrong." : "No fault was found.";
+    caveats.length + warnings.length + deprecations.length + unused.length === 0
+      ? "Nothing is wrong."
+      : "No fault was found.";
   const notes = warnings.map((text) => `Note: ${text}`);
   const lines = [
     ...(findings.length === 0 ? [allClear, ...notes] : findings.flatMap(findingLines)),
-    ...deprecations.map((text) => `Warning: ${text}`),
+    ...[...deprecations, ...unused].map((text) => `Warning: ${text}`),
     ...caveats.map(({ text }) => text),
   ];
   if (options.json)
     io.out(
-      `${JSON.stringify({ ok: findings.length === 0, findings, readiness, ...(deprecations.length > 0 && { deprecations }) })}\n`,
+      `${JSON.stringify({ ok: findings.length === 0, findings, readiness, ...(deprecations.length > 0 && { deprecations }), ...(unused.length > 0 && { unused }) })}\n`,
     );
   else io.out(`${lines.map(printable).join("\n")}\n`);
   if (findings.length > 0) throw refused("findings", "");

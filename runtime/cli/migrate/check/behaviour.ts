@@ -6,7 +6,7 @@ import { configurationAt } from "../../../model/cib/configuration.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { unusedSettings } from "../../../model/status/unused.ts";
+import { settingsWithoutEffect } from "../../../model/status/unused.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { wholeNumber } from "../../import/corosync-settings.ts";
@@ -100,6 +100,6 @@ export function behaviourDifferences(input: FailoverInput): Finding[] {
     const ids = primitives.filter(applies).map(({ id }) => id);
     return ids.length === 0 ? [] : [difference(code, `${someNames(ids)}: ${text}`)];
   });
-  const unused = unusedSettings(configurationAt(cib, input.moment)).map((text) => difference("no-effect", text));
+  const unused = settingsWithoutEffect(configurationAt(cib, input.moment)).map((text) => difference("no-effect", text));
   return [...detection(input), ...ofCluster(input), ...ofResources, ...unused];
 }
