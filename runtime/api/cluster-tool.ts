@@ -6,6 +6,7 @@ import { BugError } from "../kernel/assert.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
@@ -118,7 +119,7 @@ function nodeStore({ host, config, agentChanges }: ToolDeps, agent: string | und
 
 function localNode({ host, config, status, request }: ToolDeps, { caller, agent }: Author): LocalNode {
   const members = new Set(host.standing?.view.members.map(({ id }) => id));
-  const quorate = host.standing?.primary === true;
+  const quorate = runsServices(host.standing);
   return {
     name: config.self.name,
     nodes: config.nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),

@@ -76,6 +76,12 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
   return [
     gauge("systole_quorum", "1 when this part of the cluster has quorum.", { value: quorum.quorate }),
+    gauge("systole_unfenced", "1 when the cluster is in the unfenced mode.", {
+      value: status.fencing.unfenced === true,
+    }),
+    gauge("systole_unfenced_alone", "1 while the unfenced mode runs services here without a majority.", {
+      value: quorum.unfenced === true,
+    }),
     gauge("systole_votes", "Votes of this part of the cluster.", { value: quorum.votes }),
     gauge("systole_expected_votes", "Votes of the whole cluster.", { value: quorum.expectedVotes }),
     gauge("systole_maintenance", "1 while the whole cluster is in maintenance.", { value: maintenance }),

@@ -4,14 +4,16 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
 import { stepsOfReport } from "../client/status-of-report.ts";
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
 import { effectiveQuorum } from "../kernel/quorum/effective.ts";
 import { recordSince } from "../model/availability/totals.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
-import { twoNodesProblems } from "../model/two-nodes.ts";
+import { twoNodesProblems, UNFENCED_COMMAND, UNFENCED_PAIR } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { Recorder } from "../node/availability/recorder.ts";
@@ -37,7 +39,7 @@ import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { runInSlices } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
 import { grantedPriority } from "../os/scheduling-priority.ts";
-import { localZone } from "../os/time-zone.ts";
+import { localZone, momentNow } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
@@ -107,7 +109,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       // Reading a bundle starts a process.
       problems: [
         ...(await findProblems(deps, configuration, caller.role === "change" ? candidates : [])),
-        ...quorumProblems(deps),
+        ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])),
       ],
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
@@ -251,10 +253,13 @@ async function findProblems(
   ];
 }
 
-function quorumProblems({ host, config }: NodeApiDeps): Problem[] {
+/** `wanted`: the CIB whose fencing counts. A configuration that lacks the unfenced mode does not end it. */
+function quorumProblems({ host, config }: NodeApiDeps, wanted = host.cib): Problem[] {
+  const unfenced = isUnfenced(wanted) || isUnfenced(host.cib);
+  const isFencingDisabled = !propertiesOf(wanted, momentNow()).fencingEnabled;
   // A node that is being added has no vote in the CIB yet.
-  const quorum = { ...quorumUnder(host.cib, config.quorum), nodes: config.nodes };
-  return twoNodesProblems({ ...config, quorum }, host.standing?.view);
+  const quorum = { ...quorumUnder(host.cib, config.quorum), nodes: config.nodes, unfenced };
+  return twoNodesProblems({ ...config, quorum, isFencingDisabled }, host.standing?.view);
 }
 
 /** @throws SystoleError `not-found` */
@@ -287,7 +292,7 @@ async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["no
   const ofQuorum = quorumProblems(deps).map(({ text }) => ({
     topic: "cluster" as const,
     text,
-    command: `vi ${config.file}`,
+    command: text === UNFENCED_PAIR ? UNFENCED_COMMAND : `vi ${config.file}`,
   }));
   const all = await collectHealthChecks(host.rpc);
   return all.map(({ from, answer: response }) => ({

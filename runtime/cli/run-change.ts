@@ -39,11 +39,12 @@ export function runChange(
 }
 
 /** An operator at a terminal is asked for confirmation; scripts are not. */
-export function applyOptions(io: CliIo, { reason, yes, json, forceSwitchover }: ChangeOptions): ApplyOptions {
+export function applyOptions(io: CliIo, flags: ChangeOptions): ApplyOptions {
+  const { reason, acceptLoss, yes, json, forceSwitchover } = flags;
   const isInteractive = io.inIsTerminal && io.outIsTerminal && !yes && !json;
   const confirm = isInteractive ? (impact: Impact) => confirmImpact(io, impact) : undefined;
   return {
-    ...given({ reason, forceSwitchover, confirm }),
+    ...given({ reason, acceptLoss, forceSwitchover, confirm }),
     onDanger: async (dangers) => {
       printDangers(io, dangers);
       if (isInteractive) await countDown(io);

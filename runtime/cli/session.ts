@@ -18,6 +18,7 @@ export interface SessionOptions {
 /** The flags of the commands that change the configuration. */
 export interface ChangeOptions extends SessionOptions {
   readonly reason?: string;
+  readonly acceptLoss?: true;
   readonly plan?: true;
   readonly yes?: true;
   readonly wait?: boolean;

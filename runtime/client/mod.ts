@@ -11,6 +11,7 @@ import { undoChange } from "./cib/undo.ts";
 import { deleteSecret, listSecrets, setSecret } from "./cluster/secrets.ts";
 import { startCluster } from "./cluster/start.ts";
 import { stopCluster } from "./cluster/stop.ts";
+import { setUnfenced } from "./cluster/unfenced.ts";
 import * as configFile from "./config/file.ts";
 import { configurationTypes } from "./config/types.ts";
 import { type Connection, connectApi } from "./connection.ts";
@@ -107,6 +108,7 @@ function bindOperations(session: Session) {
     close: session.close,
     status: readStatus.bind(null, session),
     start: startCluster.bind(null, session),
+    setUnfenced: setUnfenced.bind(null, session),
     stop: stopCluster.bind(null, session),
     backup: backup.bind(null, session),
     ...resourceOperations(session),

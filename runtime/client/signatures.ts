@@ -54,6 +54,7 @@ const applying = {
   signal,
   timeoutMs: Type.Number(),
   reason: text,
+  acceptLoss: flag,
   confirm: callback,
   onDanger: callback,
 };
@@ -65,6 +66,7 @@ export const SIGNATURES = {
   change: { apply: ["options", options(applying)] },
   cluster: {
     start: ["options", options({ without: texts })],
+    setUnfenced: ["wanted, options", flag, force],
     stop: ["options", options({ keepNodes: flag, startAgain: flag, force: flag })],
   },
   resources: {

@@ -65,6 +65,7 @@ export const EVENT_CODES = [
   "arbiter-votes-no-more",
   "config-contradicts",
   "no-quorum",
+  "unfenced",
   "primary",
   "quorate",
   "start-override",
@@ -76,6 +77,7 @@ export const EVENT_CODES = [
   "fell-behind",
   "files-unwritten",
   "log-mismatch",
+  "changes-discarded",
   "node-removed",
   "nodes-changed",
   "persist-timeout",
@@ -191,6 +193,7 @@ export const EVENT_CODES = [
   "spawner-ended",
   "started",
   "store-tail",
+  "not-announced",
   "tickets-unsaved",
 ] as const;
 

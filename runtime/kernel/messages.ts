@@ -67,6 +67,8 @@ export interface ChangeRequest {
    * Since feature level 6.
    */
   readonly tolerates?: "agents" | "all";
+  /** A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). Since feature level 6. */
+  readonly acceptLoss?: true;
   readonly who: string;
   readonly why: string;
 }
@@ -241,6 +243,8 @@ export interface QuorumState {
   readonly quorate: boolean;
   /** Quorate, and no member of the previous primary view can still act. Only a primary view commits changes and starts resources. */
   readonly primary: boolean;
+  /** Not primary, but it starts resources, by the unfenced mode. It counts as quorate. Since feature level 6. */
+  readonly unfenced?: true;
   /** The state exchange is complete, and all members have the same CIB. */
   readonly established: boolean;
   readonly primaryNumber: number;

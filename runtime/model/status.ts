@@ -36,6 +36,7 @@ import type {
 import { withUnprobed } from "./status/unprobed.ts";
 import { unusedSettings } from "./status/unused.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
+import { statefulWarnings } from "./unfenced.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
 import { isTrue } from "./values/text.ts";
@@ -107,7 +108,7 @@ export function* statusSteps(
       ...given({ arbiter: extras.arbiter }),
     },
     maintenance: properties.maintenance,
-    fencing: { enabled: fencing, devices },
+    fencing: { enabled: fencing, devices, ...(properties.unfenced && { unfenced: true }) },
     nodes: statuses,
     resources: yield* withUnprobed(tree, { cib, configuration, configured, nodes }),
     failures: failuresOf(nodes, configured),
@@ -126,6 +127,7 @@ export function* statusSteps(
       ...unusedSettings(configuration),
       ...shutdownLockTexts(cib, configuration, moment.nowEpochSeconds),
       ...cycles,
+      ...statefulWarnings(cib),
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
       ...risks,
       ...pendingRosterChanges(cib),
@@ -236,8 +238,8 @@ function quorumStatus(
   acceptsLoss: boolean,
 ): ClusterStatus["quorum"] {
   if (quorumState !== undefined) {
-    const { quorate, primary, established, votes, expectedVotes, reason } = quorumState;
-    return { quorate, primary, established, votes, expectedVotes, reason, acceptsLoss };
+    const { quorate, primary, established, votes, expectedVotes, reason, unfenced } = quorumState;
+    return { quorate, primary, ...given({ unfenced }), established, votes, expectedVotes, reason, acceptsLoss };
   }
   const quorate = isTrue(cib.attributes["have-quorum"]);
   const members = nodes.filter((node) => node.type !== "remote" && node.type !== "ping");

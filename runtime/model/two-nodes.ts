@@ -5,6 +5,7 @@ import type { View } from "../kernel/membership/view.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../kernel/quorum/types.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
+import { unfencedModeIn } from "./cib/unfenced-mode.ts";
 import type { Problem } from "./validate/problem.ts";
 
 const NO_FAILOVER =
@@ -14,6 +15,12 @@ export const TWO_NODE_REMEDY =
   'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
 
 export const UNFENCED_COMMAND = "systole cluster unfenced on";
+export const UNFENCED_REMEDY = `If all services are stateless, two nodes fail over without fencing: ${UNFENCED_COMMAND}`;
+
+/** For two nodes with stonith-enabled=false that are not in the unfenced mode. */
+export const UNFENCED_PAIR = `Fencing is disabled, so nothing fails over between these two nodes. Add a fence device and enable fencing. ${UNFENCED_REMEDY}`;
+
+export const UNFENCED_REMARK = "Unfenced mode: a node that is alone runs all services, also in a partition.";
 
 /** The three ways in which two nodes fail over, each with its consequence. `how` is for a running cluster, `flags` for `cluster init`. */
 export const FAILOVER_CHOICES = [
@@ -61,18 +68,26 @@ function warning(text: string): Problem {
   return { severity: "warning", code: "two-nodes", element: "nodes", path: "/cib/configuration/nodes", text };
 }
 
-/** For two nodes without an arbiter or a quorum device, unless each has quorum alone. `view` brings the votes of the backend's cluster engine. */
+/**
+ * For two nodes without an arbiter or a quorum device, unless each can take over. `view` brings the votes of the backend's cluster engine.
+ * `isFencingDisabled` and `quorum.unfenced` come from the CIB, where it is known.
+ */
 export function twoNodesProblems(
-  config: { readonly quorum: Omit<QuorumConfig, "fencing">; readonly arbiter?: object },
+  config: {
+    readonly quorum: Omit<QuorumConfig, "fencing">;
+    readonly arbiter?: object;
+    readonly isFencingDisabled?: boolean;
+  },
   view?: View,
 ): Problem[] {
   const rules = effectiveQuorum({ ...config.quorum, fencing: true }, view);
   const { nodes, deviceVotes, tieBreaker } = rules;
   if (nodes.length !== 2 || config.arbiter !== undefined || deviceVotes !== undefined) return [];
+  if (rules.unfenced === true) return [];
 
   const [first, second] = nodes.filter(({ id }) => holdsQuorumAlone(rules, [id]));
-  if (second !== undefined) return [];
-  if (first === undefined) return [warning(noFailoverText(false))];
+  if (second !== undefined) return config.isFencingDisabled && !rules.acceptLoss ? [warning(UNFENCED_PAIR)] : [];
+  if (first === undefined) return [warning(`${noFailoverText(false)} ${UNFENCED_REMEDY}`)];
   if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(noFailoverText(true))];
   const text = `Only the node with more votes goes on alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;
   return [warning(text)];
@@ -83,11 +98,18 @@ export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): P
   const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
   const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote").length;
   const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");
+  if (unfencedModeIn(configuration) !== "off") return [];
   if (policy?.toLowerCase() === "ignore") {
     const why =
       "Unlike in Pacemaker, no-quorum-policy=ignore starts nothing without quorum: services only keep running.";
-    return [warning(members > 2 ? why : `${why} It does not let two nodes fail over. ${TWO_NODE_REMEDY}`)];
+    return [
+      warning(members > 2 ? why : `${why} It does not let two nodes fail over. ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`),
+    ];
   }
   if (members !== 2 || isOurs) return [];
-  return [warning(`One of two nodes has no quorum by default, so nothing would fail over. ${TWO_NODE_REMEDY}`)];
+  return [
+    warning(
+      `One of two nodes has no quorum by default, so nothing would fail over. ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`,
+    ),
+  ];
 }

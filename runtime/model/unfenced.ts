@@ -48,23 +48,44 @@ export function statefulResources(cib: Element): string[] {
     .map(({ id }) => id);
 }
 
-/** What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the mode. */
-export function unfencedObstacle(cib: Element): string | undefined {
+function fencingSwitches(cib: Element): string[] {
+  const { values } = propertiesOf(cib, lastWritten(cib));
+  return propertyNames("stonith-enabled").filter((name) => isTrue(values.get(name)));
+}
+
+function ticketConstraints(cib: Element): string[] {
+  return constraintsOf(cib).flatMap(({ name, attributes }) => (name === "rsc_ticket" ? (attributes["id"] ?? "") : []));
+}
+
+/**
+ * What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the mode. What `previous` had in the same
+ * mode is tolerated, so that it can be repaired step by step.
+ */
+export function unfencedObstacle(cib: Element, previous?: Element): string | undefined {
   const mode = unfencedMode(cib);
   if (mode === "off") return undefined;
+  const added = (find: (cib: Element) => string[]): string[] => {
+    const known = new Set(previous !== undefined && unfencedMode(previous) === mode ? find(previous) : []);
+    return find(cib).filter((one) => !known.has(one));
+  };
 
-  const { values } = propertiesOf(cib, lastWritten(cib));
-  const fencing = propertyNames("stonith-enabled").find((name) => values.has(name));
-  if (fencing !== undefined && isTrue(values.get(fencing)))
-    return `${fencing} is true, but the cluster is in the unfenced mode, which fences no node. To get fencing: systole cluster unfenced off`;
+  const [fencing] = added(fencingSwitches);
+  if (fencing !== undefined)
+    return `${fencing} is true, but the unfenced mode fences no node. To get fencing: systole cluster unfenced off`;
 
-  const ticket = constraintsOf(cib).find(({ name }) => name === "rsc_ticket")?.attributes["id"];
+  const [ticket] = added(ticketConstraints);
   if (ticket !== undefined)
     return `The constraint "${ticket}" needs a ticket, and the unfenced mode cannot revoke one on a node that is cut off. Delete the constraint, or use fencing.`;
 
-  const stateful = mode === "forced" ? [] : statefulResources(cib);
+  const stateful = mode === "forced" ? [] : added(statefulResources);
   if (stateful.length === 0) return undefined;
   return `${formatStateful(stateful)} If that does no harm, set the meta attribute ${STATELESS}=true. Otherwise use fencing, or accept the risk: systole cluster unfenced on --force`;
+}
+
+/** For the status of a cluster that was forced to take such resources. */
+export function statefulWarnings(cib: Element): string[] {
+  const stateful = unfencedMode(cib) === "off" ? [] : statefulResources(cib);
+  return stateful.length === 0 ? [] : [formatStateful(stateful)];
 }
 
 export function formatStateful(ids: readonly string[]): string {

@@ -4,10 +4,9 @@ import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
-import { valuesOf } from "../model/cib/attribute-sets.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
-import { bindingOf, virtualIpsOf } from "../model/cib/virtual-ips.ts";
+import { bindingOn, virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import { CARRIER_PREFIX, type CarrierState, carrierAttribute, FOLLOW_CARRIER } from "../model/records/carrier.ts";
 import { isTrue } from "../model/values/text.ts";
 import type { Network } from "../os/watch/network.ts";
@@ -73,15 +72,10 @@ interface Followed {
 }
 
 function followedIn(configuration: Configuration, self: CarrierDeps["self"]): Followed[] {
-  const node = childNamed(childNamed(configuration.element, "nodes"), "node", `${self.id}`);
-  const attributes = valuesOf(node, "instance_attributes", configuration.input)
-    .set("#uname", self.name)
-    .set("#id", `${self.id}`);
-
   return virtualIpsOf(configuration)
     .filter(({ meta }) => isTrue(meta.get(FOLLOW_CARRIER)))
     .map((resource) => {
-      const { addresses, device } = bindingOf(resource, configuration, attributes);
+      const { addresses, device } = bindingOn(self, resource, configuration);
       return {
         attribute: carrierAttribute(resource.id),
         link: device ?? addresses.join(" "),

@@ -1,6 +1,7 @@
 // Notifies systemd of the node's readiness, status, reloads and shutdown, and feeds its watchdog.
 
 import type { QuorumState } from "../kernel/messages.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import type { ServiceManager } from "../os/sd-notify.ts";
 import type { EventLog } from "./events/event-log.ts";
 
@@ -103,7 +104,7 @@ export class SystemdStatus {
 export function statusLine({ standing, stopping }: Omit<ReportedNode, "events">, configuredNodes: number): string {
   if (stopping) return "stopping: services move to other nodes, then this node leaves the cluster";
   if (standing?.established !== true) return "joining the cluster";
-  const quorum = standing.quorate ? "quorum" : "no quorum";
-  const waits = standing.quorate && !standing.primary ? ", joining" : "";
+  const quorum = standing.unfenced ? "unfenced" : standing.quorate ? "quorum" : "no quorum";
+  const waits = standing.quorate && !runsServices(standing) ? ", joining" : "";
   return `member, ${standing.view.members.length} of ${configuredNodes} nodes, ${quorum}${waits}`;
 }

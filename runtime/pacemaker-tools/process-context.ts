@@ -7,6 +7,7 @@ import { createSession, queryReport, type Session, sendRequest } from "../client
 import { readText, TextError } from "../compat/text.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded } from "../os/bounded-read.ts";
 import { errorText } from "../os/errors.ts";
@@ -65,7 +66,7 @@ async function localNode(session: Session): Promise<LocalNode> {
   return {
     name: node.name,
     nodes: nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),
-    quorate: standing?.primary === true,
+    quorate: runsServices(standing),
     report: async () => report,
     pendingAttribute: () => undefined,
     setAttribute: async (target, name, value, dampeningMs, increment) => {

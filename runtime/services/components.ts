@@ -8,6 +8,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
+import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { Alerts } from "./alerts/alerts.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
@@ -26,6 +27,7 @@ import { secretsTooNew, settingTooNew } from "./older-members.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
+import { refusedByUnfencedMode } from "./unfenced.ts";
 import { Watchdogs } from "./watchdog/watchdogs.ts";
 
 export class Components {
@@ -62,6 +64,7 @@ export class Components {
       {
         ...config.kernel,
         self,
+        quorum: (cib) => ({ ...config.kernel.quorum(cib), unfenced: isUnfenced(cib) }),
         mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
         mergeStatus: (status, nodeStates, nowMs) => this.tickets.merge(status, nodeStates, nowMs),
         voteDelayMs: (cib, view) => voteDelayMs(cib, view, detectionTimeoutMs),
@@ -130,7 +133,9 @@ export class Components {
       : (secretsTooNew(change, this.kernel.standing) ??
         settingTooNew(change, this.kernel.standing) ??
         guardChange(this.config, change));
-    return "code" in next ? next : this.tickets.admit({ ...change, next }, this.nowMs);
+    if ("code" in next) return next;
+    const guarded = { ...change, next };
+    return refusedByUnfencedMode(guarded, this.kernel.standing) ?? this.tickets.admit(guarded, this.nowMs);
   }
 
   /** Ids for agent and device calls, unique across all incarnations of the node. */

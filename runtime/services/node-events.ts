@@ -5,6 +5,7 @@ import type { View } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import type { ClusterEvent } from "./messages.ts";
 import type { Cause } from "./transition.ts";
 
@@ -52,15 +53,21 @@ export function quorumEvent(
   // Every node starts alone, even a removed one, so it is too early for recovery advice.
   const { view } = quorumState;
   const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));
-  const isStarting = !quorumState.primary && !hasRunningMember(view) && absent.length > 0;
+  const isStarting = !runsServices(quorumState) && !hasRunningMember(view) && absent.length > 0;
   const waiting = `${nameOf(self)} started and is waiting for ${absent.join(", ")}.`;
   return {
     kind: "standing",
-    code: quorumState.primary ? "primary" : quorumState.quorate ? "quorate" : "no-quorum",
+    code: quorumCode(quorumState),
     text: isStarting ? waiting : `${role} is the coordinator. ${quorumState.reason}`,
     severity: quorumState.primary ? "info" : "warning",
     node: nameOf(quorumState.coordinator),
   };
+}
+
+function quorumCode({ primary, unfenced, quorate }: QuorumState) {
+  if (primary) return "primary";
+  if (unfenced === true) return "unfenced";
+  return quorate ? "quorate" : "no-quorum";
 }
 
 export function fenceEvent(target: string, action: string, why: string): UntimedEvent {

@@ -7,6 +7,7 @@ import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } 
 import { activatedSettings, withActivations } from "../model/records/activation.ts";
 import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
 import type { Operation } from "./messages.ts";
+import { refusedByUnfencedMode } from "./unfenced.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
 const SHARED_LIMITS_FEATURE_LEVEL = 6;
@@ -84,6 +85,7 @@ export function refusalForOlderCoordinator(
   const problem =
     secretsTooNew({ previous: cib, next: edited.cib }, standing) ??
     settingTooNew({ previous: cib, next: edited.cib }, standing) ??
+    refusedByUnfencedMode({ previous: cib, next: edited.cib }, standing) ??
     validate(edited.cib, cib).find(({ code }) => SIZE_CODES.has(code));
   return problem && { outcome: "refused", code: problem.code, reason: problem.text };
 }

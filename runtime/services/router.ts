@@ -6,6 +6,7 @@ import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
@@ -206,8 +207,9 @@ export class Router extends Components {
   }
 
   /** Tells the executor whether it may activate resources. */
-  #openGate({ established, primary }: QuorumState): void {
-    const allowed = this.watchdogs.gate(established ? primary && !this.tickets.isOverstated : undefined);
+  #openGate(standing: QuorumState): void {
+    const mayStart = runsServices(standing) && !this.tickets.isOverstated;
+    const allowed = this.watchdogs.gate(standing.established ? mayStart : undefined);
     this.post({ part: "executor", input: { type: "activation", allowed } });
   }
 

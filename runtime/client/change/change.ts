@@ -168,7 +168,7 @@ export class Change {
       if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
       const outcome = edited.ok
-        ? await commit(this.#session, draft, { reason: options.reason, force, tolerates })
+        ? await commit(this.#session, draft, { ...options, force, tolerates })
         : ({ outcome: "refused", code: "stale", reason: edited.reason } as const);
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";

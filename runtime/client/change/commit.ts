@@ -30,7 +30,8 @@ const UNKNOWN_PAUSE_MS = 500;
 const LOCAL_REFUSALS: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
 export interface CommitOptions {
-  readonly reason: string | undefined;
+  readonly reason?: string | undefined;
+  readonly acceptLoss?: boolean;
   readonly force: boolean | undefined;
   readonly tolerates: NonNullable<ChangeRequest["tolerates"]>;
 }
@@ -39,14 +40,22 @@ export interface CommitOptions {
 export async function commit(
   session: Session,
   draft: Draft,
-  { reason, force = false, tolerates }: CommitOptions,
+  { reason, acceptLoss, force = false, tolerates }: CommitOptions,
 ): Promise<ApiResult<"cib-change">> {
   const text = reason === undefined ? draft.summary : `${reason} (${draft.summary})`;
   const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
 
   let { edits, version: base } = draft;
   for (let attempt = 1; ; attempt += 1) {
-    const request = { id: randomUUID(), edits, base, tolerates, who: session.who, why };
+    const request = {
+      id: randomUUID(),
+      edits,
+      base,
+      tolerates,
+      who: session.who,
+      why,
+      ...(acceptLoss === true && { acceptLoss }),
+    };
     const change = requestForLevel(request, session.hello.featureLevel ?? 0);
     const outcome = await send(session, changeParams(session.hello, change, force));
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;

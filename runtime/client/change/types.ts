@@ -53,6 +53,8 @@ export interface Impact {
 export interface ApplyOptions extends PreviewOptions, WaitOptions {
   /** Recorded in the history. */
   readonly reason?: string;
+  /** Lets a lone node of the unfenced mode make the change. It may be discarded when the nodes meet again. */
+  readonly acceptLoss?: boolean;
   /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
   readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
   /** Called before quorum or fencing is ended, or a service moves to a node that is not ready, with a text for each. It cancels by throwing. */

@@ -1,6 +1,7 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
 
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
@@ -29,7 +30,9 @@ export interface FenceProspect {
 }
 
 export function fenceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
-  const { fencingEnabled, noQuorumPolicy } = propertiesOf(input.report.cib, input.moment);
+  const { fencingEnabled, unfenced, noQuorumPolicy } = propertiesOf(input.report.cib, input.moment);
+  if (unfenced && !survivors.needsFence)
+    return impossible("disabled", `In the unfenced mode, ${target.name} is assumed to be off.`);
   if (!fencingEnabled) return withoutFencing(target.name, survivors);
 
   const prospect = deviceProspect(input, target, survivors);
@@ -88,7 +91,7 @@ function impossible(code: FencingCode, text: string): FenceProspect {
 
 function withoutFencing(target: string, { needsFence, standing }: Survivors): FenceProspect {
   if (needsFence && standing.quorate) {
-    const text = `Fencing is disabled, and the other nodes have no majority without ${target}. They start nothing until you run "systole fence confirm ${target}".`;
+    const text = `Fencing is disabled, and the other nodes have no majority without ${target}. They start nothing until you run "systole fence confirm ${target}". ${UNFENCED_REMEDY}`;
     return impossible("disabled", text);
   }
   const text =

@@ -4,10 +4,11 @@ import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/member
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig, QuorumVerdict } from "../../kernel/quorum/types.ts";
-import { evaluateQuorum } from "../../kernel/quorum/votes.ts";
+import { evaluateView, runsServices } from "../../kernel/quorum/unfenced.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { TWO_NODE_REMEDY } from "../../model/two-nodes.ts";
+import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
+import { TWO_NODE_REMEDY, UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
 import { quorumUnder } from "../../services/validation.ts";
@@ -66,7 +67,7 @@ export function survivorsOf(input: QuorumInput, lost: NamedNode, alsoGone: reado
   return {
     nodes,
     standing: { ...before, view, coordinator, quorate, primary: quorate && verdict.primary, votes, missing: [] },
-    needsFence: !verdict.primary,
+    needsFence: !runsServices(verdict),
     outlook: { ...describe(report, moment, verdict, nodes), votes, expectedVotes },
     doubts: verdict.arbiter === "granted" && isUnverified ? [doubt] : [],
   };
@@ -79,6 +80,7 @@ function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMemb
 
 /** Whether the node has quorum when it starts while all others are down. */
 export function startsAlone({ report, moment }: QuorumInput, { id }: NamedNode): boolean {
+  if (isUnfenced(report.cib)) return true;
   const waits = report.quorum?.waitForAll === true && report.nodes.length > 1;
   const coldView = { ...report.standing.view, members: [] };
   return !waits && holdsQuorumAlone(effectiveQuorum(quorumConfigOf(report, moment), coldView), [id]);
@@ -107,7 +109,8 @@ function countVotes(
   const config = quorumConfigOf(report, moment);
   const promised = { promisedPrimary: 1, promisedMembers: report.standing.view.members, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
-  return evaluateQuorum(config, view, states, { register: config.arbiter ?? "", number: Number(isGranted), text: "" });
+  const vote = { register: config.arbiter ?? "", number: Number(isGranted), text: "" };
+  return evaluateView({ ...config, unfenced: isUnfenced(report.cib) }, view, states, vote);
 }
 
 /** An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones. */
@@ -128,6 +131,7 @@ function describe(
   const count = `${votes} of ${expectedVotes} votes`;
   if (!report.standing.quorate) return { code: "already-lost", text: "The cluster has no quorum even now." };
   if (nodes.length === 0) return { code: "last-node", text: "No other node is online." };
+  if (verdict.unfenced) return { code: "kept", text: `The unfenced mode goes on with ${count}.` };
   if (quorate) {
     const isTie = votes < quorumVotes && report.standing.view.backendVotes?.device === undefined;
     const help = votes >= quorumVotes ? "" : `, with the ${isTie ? "tie breaker" : "quorum device"}`;
@@ -149,5 +153,7 @@ function remedy(report: JoinedReport, arbiter: QuorumVerdict["arbiter"]): string
   const members = membersOf(report);
   const offline = report.nodes.filter((node) => node.votes > 0 && !members.includes(node));
   if (offline.length > 0) return `Start ${offline.map(({ name }) => name).join(", ")}.`;
-  return report.nodes.length === 2 ? TWO_NODE_REMEDY : "Add a node, or distribute the votes evenly.";
+  return report.nodes.length === 2
+    ? `${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`
+    : "Add a node, or distribute the votes evenly.";
 }

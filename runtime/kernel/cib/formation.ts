@@ -8,7 +8,7 @@
 import { assert } from "../assert.ts";
 import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
-import type { ArbiterOutcome, KernelMessage, QuorumState } from "../messages.ts";
+import type { ArbiterOutcome, KernelMessage, LogSnapshot, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
 import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
@@ -20,6 +20,7 @@ import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } f
 import { withNodeList, withoutNodeList } from "./node-list.ts";
 import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
 import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./selection.ts";
+import { discardedBy, formatDiscarded } from "./tentative.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
@@ -291,6 +292,7 @@ export class Formation {
     for (const work of accepted.work) {
       if (work.record.record !== "whole") log.enqueue(work);
       else {
+        this.#reportDiscarded(work.record.snapshot);
         const promise = { promisedPrimary: primaryNumber, promisedMembers: incarnationsOf(view.members) };
         const { position: taken } = work.record.snapshot;
         const wholePrimary = Math.max(taken.wholePrimary ?? 0, log.position.wholePrimary ?? 0);
@@ -301,6 +303,13 @@ export class Formation {
     }
     if (isBugInjected(this.#deps, "adopt-not-persisted")) this.#sendAdopted(primaryNumber);
     else log.enqueue({ record: { record: "adopt", primaryNumber } });
+  }
+
+  #reportDiscarded(replacement: LogSnapshot): void {
+    const { log, quorum, outlet } = this.#deps;
+    const discarded = quorum(log.document).unfenced === true ? discardedBy(replacement, log) : undefined;
+    if (discarded !== undefined)
+      outlet.emit({ type: "note", code: "changes-discarded", text: formatDiscarded(discarded) });
   }
 
   /** Continues after a confirmed write. */

@@ -61,7 +61,7 @@ export function snapshotOf(log: LogState): LogSnapshot {
 export function catchUpFor(log: LogState, position: LogPosition): LogDifference | undefined {
   const whole: LogDifference = { difference: "whole", snapshot: snapshotOf(log) };
   if (!position.intact || !log.position.intact) return whole;
-  if (sameEnd(log.position, position)) return undefined;
+  if (log.position === position || sameEnd(log.position, position)) return undefined;
   // Log matching: logs that share (primaryNumber, index) are equal up to there.
   const at = log.entries.findIndex((entry) => sameEnd(entry, position));
   if (at >= 0) return { difference: "entries", entries: log.entries.slice(at + 1) };
@@ -69,8 +69,9 @@ export function catchUpFor(log: LogState, position: LogPosition): LogDifference 
   return whole;
 }
 
+/** Entries that no primary view has made can differ at the same index. */
 function sameEnd(a: { primaryNumber: number; index: number }, b: { primaryNumber: number; index: number }): boolean {
-  return a.primaryNumber === b.primaryNumber && a.index === b.index;
+  return a.primaryNumber === b.primaryNumber && a.index === b.index && (a.primaryNumber > 0 || a.index === 0);
 }
 
 /** Applies a catch-up in memory and lists the writes that persist it. Returns an error message on a mismatch. */

@@ -49,7 +49,9 @@ export class PendingChanges {
       );
     }
     const deadlineMs = nowMs + this.#timeoutMs;
-    this.#open.set(request.id, { request, deadlineMs, thisViewOnly, sent: false, sentInPrimary: false });
+    // A tentative change may be in this node's log, so a later view must not refuse it.
+    const isBound = thisViewOnly || request.acceptLoss === true;
+    this.#open.set(request.id, { request, deadlineMs, thisViewOnly: isBound, sent: false, sentInPrimary: false });
     return undefined;
   }
 

@@ -46,10 +46,10 @@ export function applyRequest(head: Element, request: ChangeRequest, log: HeadLog
   return { ok: true, cib: withConfiguration(edited.cib, rebased.configuration) };
 }
 
-/** An older coordinator could not decode `tolerates`. Without it the precondition is only stricter. */
+/** An older coordinator could not decode `tolerates` or `acceptLoss`. Without them it is only stricter. */
 export function requestForLevel(request: ChangeRequest, featureLevel: number): ChangeRequest {
   if (featureLevel >= TOLERANCE_FEATURE_LEVEL) return request;
-  const { tolerates: _, ...strict } = request;
+  const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
   return strict;
 }
 

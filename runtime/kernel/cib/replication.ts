@@ -22,6 +22,7 @@ import type {
 } from "../messages.ts";
 import { given } from "../objects.ts";
 import { type QuorumReason, withoutRecoveryAtStart } from "../quorum/recovery.ts";
+import type { QuorumVerdict } from "../quorum/types.ts";
 import { type Append, AppendBatcher } from "./batcher.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
@@ -32,6 +33,7 @@ import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./pa
 import { applyRequest } from "./precondition.ts";
 import { recordCompleted } from "./recent-requests.ts";
 import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
+import { mayAppendTentatively } from "./tentative.ts";
 import { durableDocument, formatLastWritten, statusOf, versionOf, withVersion } from "./version.ts";
 
 /** More are refused with the code "busy". */
@@ -99,6 +101,7 @@ export class Replication {
   #deps: ReplicationDeps;
   #primaryNumber = 0;
   #obstacle: QuorumReason = { reason: "", advisesRecovery: false };
+  #takesTentative = false;
   #head: Element;
   #index: number;
   #sequence = 0;
@@ -131,9 +134,12 @@ export class Replication {
   }
 
   /** Called when the view is established or becomes primary. `tree` has the matching root attributes. */
-  establish(primaryNumber: number, obstacle: QuorumReason, tree: Element): void {
+  establish(primaryNumber: number, verdict: QuorumReason & Pick<QuorumVerdict, "unfenced">, tree: Element): void {
+    const { view, log } = this.#deps;
     this.#primaryNumber = primaryNumber;
-    this.#obstacle = obstacle;
+    this.#obstacle = verdict;
+    // Several members have one log on their disks only in a primary view.
+    this.#takesTentative = verdict.unfenced === true && view.members.length === 1 && mayAppendTentatively(log.position);
     this.#head = tree;
     this.#publish(tree);
   }
@@ -190,6 +196,10 @@ export class Replication {
     this.#order(from, entry);
   }
 
+  #mayLog({ acceptLoss }: ChangeRequest): boolean {
+    return this.#primaryNumber > 0 || (this.#takesTentative && acceptLoss === true);
+  }
+
   /** Bumps the epoch and sets Pacemaker's update attributes. */
   #stamped(next: Element, from: NodeId, request: ChangeRequest, epochMs: number): Element {
     const version = versionOf(next);
@@ -211,7 +221,7 @@ export class Replication {
     }
     const { log, recentStatus } = this.#deps;
     const done = isBugInjected(this.#deps, "client-table-lost") ? undefined : log.recent.get(request.id);
-    if (done !== undefined && this.#primaryNumber === 0) {
+    if (done !== undefined && !this.#mayLog(request)) {
       const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#obstacle.reason}`;
       this.#respond(from, request.id, { outcome: "unknown", reason });
       return true;
@@ -231,7 +241,7 @@ export class Replication {
   ):
     | { readonly edited: Element; readonly changes: readonly CibChange[]; readonly durable: boolean }
     | ConfigurationProblem {
-    if (this.#primaryNumber === 0 && request.edits.some((edit) => !isStatusEdit(edit))) {
+    if (!this.#mayLog(request) && request.edits.some((edit) => !isStatusEdit(edit))) {
       // Refused even as a no-op, because the local configuration may be uncommitted.
       const reason = withoutRecoveryAtStart(this.#obstacle, this.#deps.view);
       return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };

@@ -4,10 +4,11 @@ import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
-import { evaluateQuorum } from "../quorum/votes.ts";
+import { evaluateView } from "../quorum/unfenced.ts";
 import { sanitizeElement } from "./content.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { compareLogs, type LogState } from "./log.ts";
+import { endsTentatively } from "./tentative.ts";
 import { compareVersions, versionOf } from "./version.ts";
 
 /** A member's contribution to the state exchange. */
@@ -29,13 +30,14 @@ function byNode(states: MemberStates): [NodeId, MemberState][] {
   return [...states].sort(([a], [b]) => a - b);
 }
 
-/** The member whose log contains every acknowledged entry. The coordinator wins ties. */
+/** The member whose log contains every acknowledged entry. A tie goes to the lowest id with tentative changes, otherwise to the coordinator. */
 export function holderOfBestLog(coordinator: NodeId, states: MemberStates): NodeId {
   let best = coordinator;
   for (const [id, { position }] of byNode(states)) {
     const held = states.get(best)?.position ?? EMPTY_POSITION;
     const order = Number(position.intact) - Number(held.intact) || compareLogs(position, held);
-    if (order > 0) best = id;
+    const winsTie = endsTentatively(position) && (!endsTentatively(held) || id < best);
+    if (order > 0 || (order === 0 && winsTie)) best = id;
   }
   return best;
 }
@@ -136,7 +138,7 @@ export function evaluateStates(
     const trusted = intact || bootstrap || startOverride;
     return { id, incarnation, promisedPrimary, promisedMembers, intact: trusted, empty, fenced, startOverride };
   });
-  return evaluateQuorum(config, view, members, learned.arbiter);
+  return evaluateView(config, view, members, learned.arbiter);
 }
 
 /** The members with an intact store, and the highest primary number that one of them has fully adopted. */

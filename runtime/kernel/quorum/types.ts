@@ -40,6 +40,8 @@ export interface QuorumConfig extends BugInjection {
   readonly fencing: boolean;
   /** The operator has accepted that acknowledged changes may be lost. Status shows it. */
   readonly acceptLoss: boolean;
+  /** The unfenced mode is on (unfenced.ts). */
+  readonly unfenced?: boolean;
   /** The committed id of the arbiter's register; absent if no arbiter has a vote. */
   readonly arbiter?: string;
 }
@@ -83,6 +85,8 @@ export interface MissingMember {
 export interface QuorumVerdict {
   readonly quorate: boolean;
   readonly primary: boolean;
+  /** Not primary, but it runs services, by the unfenced mode. */
+  readonly unfenced?: true;
   /** Votes of the members whose store is intact. */
   readonly votes: number;
   readonly expectedVotes: number;

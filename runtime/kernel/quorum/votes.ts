@@ -338,8 +338,8 @@ export function refuseLossy(config: QuorumConfig): string | undefined {
   if (config.expectedVotes !== undefined && config.expectedVotes < sum) {
     return `expected votes of ${config.expectedVotes} are fewer than the ${sum} votes that are configured, so a network partition could cause a split brain, each side losing the other's changes. Expect at least ${sum}, ${remedy}`;
   }
-  if (config.twoNode && !config.fencing && config.arbiter === undefined) {
-    return `two_node without fencing allows a split brain in a network partition, each side losing the other's changes. Configure a fence device, or an arbiter in the place of two_node, ${remedy}`;
+  if (config.twoNode && !config.fencing && config.unfenced !== true && config.arbiter === undefined) {
+    return `two_node without fencing allows a split brain in a network partition, each side losing the other's changes. Configure a fence device, or an arbiter in the place of two_node, or for stateless services run "systole cluster unfenced on", ${remedy}`;
   }
   if (config.twoNode && !config.waitForAll && config.arbiter === undefined) {
     return `two_node without wait_for_all lets a node that was fenced start alone with old data. Set wait_for_all, ${remedy}`;

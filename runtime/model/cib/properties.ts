@@ -10,6 +10,7 @@ import { parseBoolean } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";
+import { unfencedModeIn } from "./unfenced-mode.ts";
 
 export type NoQuorumPolicy = "stop" | "freeze" | "ignore" | "demote" | "fence";
 
@@ -18,6 +19,8 @@ export interface Properties {
   readonly values: ReadonlyMap<string, string>;
   readonly startupProbes: boolean;
   readonly fencingEnabled: boolean;
+  /** The unfenced mode, in which fencing is never enabled. */
+  readonly unfenced: boolean;
   readonly fencingAction: string;
   readonly fencingTimeout: string;
   readonly concurrentFencing: boolean;
@@ -131,13 +134,15 @@ export const propertiesIn = cachedPerConfiguration(({ element, input }) => readP
 export function readProperties(configuration: Element | undefined, input: RuleInput): Properties {
   const values = valuesOf(childNamed(configuration, "crm_config"), "cluster_property_set", input);
   const reader = new Reader(values, configuration && dormantSettings(configuration));
-  const fencingEnabled = reader.flag("fencing-enabled", true);
+  const unfenced = unfencedModeIn(configuration) !== "off";
+  const fencingEnabled = !unfenced && reader.flag("fencing-enabled", true);
   const shutdownLock = reader.flag("shutdown-lock", false);
   const healthStrategy = reader.choice("node-health-strategy", HEALTH_STRATEGIES, "none");
   return {
     values,
     startupProbes: reader.flag("enable-startup-probes", true),
     fencingEnabled,
+    unfenced,
     fencingAction: /^(power)?off$/i.test(reader.text("fencing-action") ?? "") ? "off" : "reboot",
     fencingTimeout: reader.duration("fencing-timeout", "60s"),
     concurrentFencing: reader.flag("concurrent-fencing", true),
@@ -168,7 +173,7 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     watchdogsFence: reader.milliseconds(WATCHDOG_TIMEOUT, 0) > 0 || isNegative(reader.text(WATCHDOG_TIMEOUT)),
     fenceReaction: reader.text("fencing-reaction")?.toLowerCase() === "panic" ? "panic" : "stop",
     recheckIntervalMs: reader.milliseconds("cluster-recheck-interval", 15 * 60_000),
-    deadtimeMs: reader.milliseconds("dc-deadtime", 20_000),
+    deadtimeMs: reader.milliseconds("dc-deadtime", unfenced ? 5_000 : 20_000),
     shutdownEscalationMs: reader.milliseconds("shutdown-escalation", 20 * 60_000),
   };
 }

@@ -2,6 +2,7 @@
 
 import { childNamed } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
+import { valuesOf } from "./attribute-sets.ts";
 import type { Configuration } from "./configuration.ts";
 import { cachedPerConfiguration } from "./configuration.ts";
 import {
@@ -22,6 +23,7 @@ const PARAMETERS: ReadonlyMap<string, { readonly address: string; readonly devic
   [IP_ADDRESS_AGENT, { address: "address", device: "device" }],
   ["ocf:heartbeat:IPaddr2", { address: "ip", device: "nic" }],
   ["ocf:heartbeat:IPaddr", { address: "ip", device: "nic" }],
+  ["ocf:heartbeat:IPv6addr", { address: "ipv6addr", device: "nic" }],
 ]);
 const TYPES: ReadonlySet<string | undefined> = new Set([...PARAMETERS.keys()].map((agent) => agent.split(":")[2]));
 
@@ -52,6 +54,17 @@ export function bindingOf(
 
   // IPaddr2 accepts a label after the interface's name.
   return { addresses, device: parameters.get(names?.device ?? "")?.split(":")[0] || undefined };
+}
+
+/** Under the rules for one node. */
+export function bindingOn(
+  { id, name }: { readonly id: number; readonly name: string },
+  resource: ConfiguredResource,
+  configuration: Configuration,
+): Binding {
+  const node = childNamed(childNamed(configuration.element, "nodes"), "node", `${id}`);
+  const attributes = valuesOf(node, "instance_attributes", configuration.input).set("#uname", name).set("#id", `${id}`);
+  return bindingOf(resource, configuration, attributes);
 }
 
 /** Compares IPv6 addresses whatever their case and their zeros are. */

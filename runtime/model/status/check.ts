@@ -18,7 +18,8 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   const { quorum, nodes, resources, failures, problems } = status;
   const found: Finding[] = [];
   // A node that has just started is not in the cluster yet.
-  if (!quorum.quorate || !quorum.primary) found.push({ level: quorum.established ? 2 : 1, text: quorumReason(status) });
+  if (!quorum.quorate || !quorum.primary)
+    found.push({ level: quorum.established && !quorum.unfenced ? 2 : 1, text: quorumReason(status) });
   for (const { name, state, standby, maintenance, kind, leftRunning } of nodes) {
     if (kind === "ping") continue;
     if (leftRunning !== undefined) found.push({ level: 1, text: `${name} is ${leftRunningText(leftRunning)}` });

@@ -1,6 +1,7 @@
 // Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to them.
 
 import { commandLine } from "../command-line.ts";
+import { UNFENCED_PAIR, UNFENCED_REMARK } from "../two-nodes.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
@@ -46,6 +47,7 @@ export function formatQuorum({ quorum }: ClusterStatus): StyledText {
   if (!quorum.established) return { text: "joining the cluster", tone: "warn" };
   const votes = `${quorum.votes} of ${quorum.expectedVotes} votes`;
   if (!quorum.quorate) return { text: `NO QUORUM (${votes})`, tone: "bad" };
+  if (quorum.unfenced) return { text: `unfenced, without a majority (${votes})`, tone: "warn" };
   if (!quorum.primary) return { text: `quorum (${votes}), not primary`, tone: "warn" };
   return { text: `quorum (${votes})`, tone: "good" };
 }
@@ -56,13 +58,22 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
   return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
 }
 
+/** Without fencing, only a majority takes a lost node to be off, and one of two is none. */
+export function isPairWithoutFailover({ quorum, fencing }: ClusterStatus): boolean {
+  const isPair = quorum.expectedVotes === 2 && quorum.arbiter === undefined && !quorum.acceptsLoss;
+  return isPair && !fencing.enabled && fencing.unfenced !== true;
+}
+
 export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
   const { quorum, maintenance, fencing } = status;
   const remarks: StyledText[] = [];
   const add = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
   if (!quorum.quorate || !quorum.primary || !quorum.established) add(isFull ? quorum.reason : quorumReason(status));
   if (maintenance) add("Maintenance mode: nothing is started, stopped or monitored.");
-  if (!fencing.enabled)
+  // The mode is a choice, not a fault.
+  if (fencing.unfenced) add(UNFENCED_REMARK, "dim");
+  else if (isPairWithoutFailover(status)) add(UNFENCED_PAIR);
+  else if (!fencing.enabled)
     add("Fencing is disabled: a lost node counts as off, although it may still run and damage data.");
   else if (fencing.devices === 0) add(NO_FENCE_DEVICE, "bad");
   if (quorum.arbiter !== undefined) remarks.push(formatArbiter(quorum.arbiter));

@@ -237,6 +237,7 @@ export type PluginsStatus = Static<typeof PluginsSchema>;
 const QuorumStatusSchema = Type.Object({
   quorate: Type.Boolean(),
   primary: Type.Boolean({ description: "Changes are acknowledged and resources started." }),
+  unfenced: Type.Optional(Type.Literal(true, { description: "Not primary, but the unfenced mode starts resources." })),
   established: Type.Boolean({ description: "The members of this view have the same CIB." }),
   votes: Type.Integer(),
   expectedVotes: Type.Integer(),
@@ -309,7 +310,11 @@ const StatusBaseSchema = Type.Object({
   version: Type.Object({ adminEpoch: Type.Integer(), epoch: Type.Integer(), numUpdates: Type.Integer() }),
   quorum: QuorumStatusSchema,
   maintenance: Type.Boolean({ description: "maintenance-mode of the whole cluster." }),
-  fencing: Type.Object({ enabled: Type.Boolean(), devices: Type.Integer() }),
+  fencing: Type.Object({
+    enabled: Type.Boolean(),
+    devices: Type.Integer(),
+    unfenced: Type.Optional(Type.Literal(true, { description: "The cluster is in the unfenced mode." })),
+  }),
   nodes: Type.Array(NodeStatusSchema),
   failures: Type.Array(FailureSchema),
   failedOperations: Type.Array(FailedOperationSchema),

@@ -28,7 +28,10 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   "crmd-finalization-timeout": IGNORED,
   "crmd-integration-timeout": IGNORED,
   "crmd-transition-delay": IGNORED,
-  "dc-deadtime": option("How long a cluster that starts waits for nodes that it has not seen yet.", "20s"),
+  "dc-deadtime": option(
+    "How long a cluster that starts waits for nodes that it has not seen yet; 5s in the unfenced mode.",
+    "20s",
+  ),
   "dc-version": IGNORED,
   "election-timeout": IGNORED,
   "enable-acl": IGNORED,

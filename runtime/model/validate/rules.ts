@@ -3,10 +3,11 @@
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { serviceNameProblem } from "../agent-names.ts";
+import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
 import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule-dates.ts";
-import { isTrue } from "../values/text.ts";
+import { isTrue, parseBoolean } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkIneffective } from "./ineffective.ts";
 import type { Problems } from "./problem.ts";
@@ -230,6 +231,7 @@ function checkFencing(survey: Survey, problems: Problems): void {
   for (const pair of foundNamed(survey, "nvpair")) {
     const { name, value } = pair.element.attributes;
     if ((name === "stonith-enabled" || name === "fencing-enabled") && !isTrue(value)) return;
+    if (name === UNFENCED && parseBoolean(value) !== false) return;
   }
   problems.add(
     "warning",

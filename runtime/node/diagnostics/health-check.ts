@@ -1,8 +1,11 @@
 // Health check of a node's machine: disk space, systemd limits, link MTU, host names, watchdog and priority. Each finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
+import { join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
+import { DISCARDED_PREFIX } from "../../kernel/cib/tentative.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { runCommand } from "../../os/programs/run.ts";
@@ -10,6 +13,7 @@ import { grantedPriority } from "../../os/scheduling-priority.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
+import { STORE_DIRECTORY } from "../store/backup.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
 import { ownUnit, unitFindings } from "./own-unit.ts";
 
@@ -30,6 +34,7 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
   const unit = unitFindings((args) => output("systemctl", ...args), ownUnit());
   const parts = [
     checkDiskSpace(node.stateDirectory),
+    checkDiscarded(join(node.stateDirectory, STORE_DIRECTORY)),
     unit,
     checkLinks(node),
     checkHostNames(node),
@@ -50,6 +55,15 @@ async function checkDiskSpace(directory: string): Promise<readonly Finding[]> {
   if (free >= LOW_SPACE_MIB) return [];
   const text = `Only ${Math.round(free)} MiB are free where ${directory} is. A node whose disk is full leaves the cluster.`;
   return [{ topic: "space", text, command: `df -h ${directory}` }];
+}
+
+async function checkDiscarded(directory: string): Promise<readonly Finding[]> {
+  const names = (await readdir(directory)).filter((name) => name.startsWith(DISCARDED_PREFIX)).sort();
+  return names.map((name) => ({
+    topic: "cluster",
+    text: `Changes that were made here with --accept-loss have been discarded. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
+    command: `systole cib apply ${join(directory, name)} --plan`,
+  }));
 }
 
 /** Full-size datagrams must arrive on each link. A peer that does not answer pings yields no finding. */

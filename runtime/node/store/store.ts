@@ -5,13 +5,23 @@
 // generation is valid.
 // Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
 
+import { formatXml } from "../../compat/xml.ts";
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
+import { discardedBy } from "../../kernel/cib/tentative.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
-import type { CompletedRequest, LogEntry, LogPosition, PastChange, StoreRecord } from "../../kernel/messages.ts";
+import type {
+  CompletedRequest,
+  LogEntry,
+  LogPosition,
+  LogSnapshot,
+  PastChange,
+  StoreRecord,
+} from "../../kernel/messages.ts";
+import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, inDirectory, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
 import { encode, type LogBase, makeHeader } from "./format.ts";
@@ -160,13 +170,28 @@ class DirectoryStore implements Store {
   }
 
   async #write(records: readonly StoreRecord[]): Promise<void> {
-    if (records.some((record) => record.record === "whole")) {
+    const whole = records.find((record) => record.record === "whole");
+    if (whole !== undefined) {
+      await this.#keepDiscarded(whole.snapshot);
       this.#remember(records);
       await this.#rotate();
       return;
     }
     await this.#append(encode(records));
     this.#remember(records);
+  }
+
+  /** Durable before the replacement is. Only the operator deletes the file. */
+  async #keepDiscarded(replacement: LogSnapshot): Promise<void> {
+    const { document } = this.#log;
+    const name = isUnfenced(document) ? discardedBy(replacement, this.#log)?.file : undefined;
+    if (name === undefined) return;
+
+    const file = await this.#files.open(this.#path(name), true);
+    await file.write(new TextEncoder().encode(formatXml(document)), 0);
+    await file.sync();
+    await file.close();
+    await this.#files.syncDirectory(this.#directory);
   }
 
   #remember(records: readonly StoreRecord[]): void {

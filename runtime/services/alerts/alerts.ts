@@ -9,6 +9,7 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -155,7 +156,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   // --- events ---
 
   #onQuorumState(quorumState: QuorumState, nowMs: number): void {
-    const { established, primary, coordinator, view } = quorumState;
+    const { established, coordinator, view } = quorumState;
+    const primary = runsServices(quorumState);
     this.#isCoordinator = established && coordinator === this.#config.self;
     if (!established) return;
     const incarnations = new Map(view.members.map(({ id, incarnation }) => [id, incarnation]));
@@ -190,7 +192,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       ? (["failover-at-risk", "warning"] as const)
       : (["failover-risk-ended", "info"] as const);
     this.#effects.push({ type: "event", event: { kind: "note", code, text: change.text, severity } });
-    if (this.#quorumState?.primary) this.#emit(riskChanged(this.#nodeOf(this.#config.self), change), nowMs);
+    if (runsServices(this.#quorumState)) this.#emit(riskChanged(this.#nodeOf(this.#config.self), change), nowMs);
   }
 
   #announceOutages(nowMs: number): void {
@@ -198,8 +200,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
     if (
       cib === undefined ||
-      quorumState?.primary !== true ||
-      quorumState.coordinator !== this.#config.self ||
+      !runsServices(quorumState) ||
+      quorumState?.coordinator !== this.#config.self ||
       !isListening
     ) {
       this.#outages.reset();

@@ -458,12 +458,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     context: ControllerContext,
   ): void {
     const cause = quorumState.view.departures.find((departure) => departure.id === id)?.cause;
+    const next = this.#options.fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
     const texts = {
       online: `${name} is a member of the cluster`,
       restarted: `${name} has restarted; its resources are checked again`,
       unclean:
         formatRebootNeeded(context.writer.working, id, name) ??
-        `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, so it has to be fenced first`,
+        `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, ${next}`,
       down: formatLeft(name, activeResources(context.writer.working, `${id}`)),
     };
     const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";

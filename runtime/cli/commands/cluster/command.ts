@@ -1,9 +1,9 @@
 // Defines the `systole cluster` commands.
 
-import type { Command } from "commander";
+import { Argument, type Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { commandGroup, planVerb, previewVerb } from "../../options.ts";
-import type { StartFlags, StopFlags } from "./handlers.ts";
+import type { StartFlags, StopFlags, UnfencedFlags } from "./handlers.ts";
 import { setupVerbs } from "./setup-command.ts";
 
 export function clusterCommand(io: CliIo): Command {
@@ -11,7 +11,19 @@ export function clusterCommand(io: CliIo): Command {
     ...setupVerbs(io),
     stopVerb(io),
     startVerb(io),
+    unfencedVerb(io),
   ]);
+}
+
+function unfencedVerb(io: CliIo): Command {
+  return previewVerb("unfenced", "fail over without fencing, as keepalived does; only for stateless services", [
+    "systole cluster unfenced on --plan",
+  ])
+    .addArgument(new Argument("<state>").choices(["on", "off"]))
+    .option("--force", "take resources that are not stateless, also later; a partition can destroy their data")
+    .action(async (state: "on" | "off", options: UnfencedFlags) =>
+      (await import("./handlers.ts")).runUnfenced(io, options, state === "on"),
+    );
 }
 
 function stopVerb(io: CliIo): Command {

@@ -1,13 +1,31 @@
 // `systole node CONFIG --check`: validates a node's configuration, key and plugins without starting it.
 
+import { join } from "node:path";
+import { element } from "../../../kernel/cib/element.ts";
+import { propertiesOf } from "../../../model/cib/properties.ts";
 import { twoNodesProblems } from "../../../model/two-nodes.ts";
-import { caseTwinError, loadConfig } from "../../../node/config/config.ts";
+import { caseTwinError, loadConfig, type NodeConfig } from "../../../node/config/config.ts";
 import { keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { checkConfiguredPlugins } from "../../../node/config/plugin-check.ts";
+import { STORE_DIRECTORY } from "../../../node/store/backup.ts";
+import { realFiles } from "../../../node/store/files.ts";
+import { recover } from "../../../node/store/recover.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import { momentNow } from "../../../os/time-zone.ts";
 import type { CliIo } from "../../io.ts";
 
 /** The process exits this long after its output at the latest. */
 const LINGER_MS = 1_000;
+
+/** Fencing and the unfenced mode are in the stored CIB, which a new node lacks and another user may not read. */
+async function twoNodeWarnings(config: NodeConfig): Promise<string[]> {
+  const stored = await recover(join(config.stateDirectory, STORE_DIRECTORY), realFiles).catch((error: unknown) => {
+    if (!(error instanceof SystoleError)) throw error;
+  });
+  const { unfenced, fencingEnabled } = propertiesOf(stored?.log.document ?? element("cib"), momentNow());
+  const known = { ...config, quorum: { ...config.quorum, unfenced }, isFencingDisabled: !fencingEnabled };
+  return twoNodesProblems(known).map(({ text }) => text);
+}
 
 export async function checkConfig(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const config = loadConfig(file);
@@ -20,7 +38,7 @@ export async function checkConfig(io: CliIo, options: { readonly json?: true }, 
   });
   const { cluster, self, nodes } = config;
   // Corosync has quorum settings of its own, which only a running node knows.
-  const warnings = config.transport.name === "corosync" ? [] : twoNodesProblems(config).map(({ text }) => text);
+  const warnings = config.transport.name === "corosync" ? [] : await twoNodeWarnings(config);
   const names = nodes.map((node) => node.name).join(", ");
   const lines = [
     ...warnings.map((warning) => `warning: ${warning}`),

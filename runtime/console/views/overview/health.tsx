@@ -41,7 +41,7 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
           of={quorum.expectedVotes}
           unit={quorum.expectedVotes === 1 ? "vote" : "votes"}
         >
-          {quorum.established ? (quorum.quorate ? "Quorate" : "No quorum") : "Joining the cluster"}
+          {quorum.established ? quorumText(quorum) : "Joining the cluster"}
         </Stat>
         <Stat
           name="Fencing"
@@ -67,8 +67,13 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
   );
 }
 
-function fencingText({ enabled, devices }: Snapshot["status"]["fencing"], unfenceable: number): string {
-  if (!enabled) return "Disabled";
+function quorumText({ quorate, unfenced }: Snapshot["status"]["quorum"]): string {
+  if (unfenced) return "Unfenced, without a majority";
+  return quorate ? "Quorate" : "No quorum";
+}
+
+function fencingText({ enabled, devices, unfenced }: Snapshot["status"]["fencing"], unfenceable: number): string {
+  if (!enabled) return unfenced ? "Unfenced mode" : "Disabled";
   if (devices === 0) return "None configured";
   return unfenceable === 0 ? "Configured for every node" : `${counted(unfenceable, "node")} not covered`;
 }

@@ -2,7 +2,8 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
-import { clusterRemarks } from "../format.ts";
+import { UNFENCED_PAIR } from "../../two-nodes.ts";
+import { clusterRemarks, isPairWithoutFailover } from "../format.ts";
 import { failedFences, nodeRisks } from "../risks.ts";
 import type { ClusterStatus } from "../schema.ts";
 import type { States } from "../states.ts";
@@ -27,6 +28,8 @@ function quorumProblems({ quorum, nodes, localNode = "This node" }: ClusterStatu
   if (quorate && primary && established) return [];
   const command = commandLine("quorum");
   if (!established) return [{ code: "not-primary", level: 1, title: `${localNode} is joining the cluster`, command }];
+  if (quorum.unfenced)
+    return [{ code: "not-primary", level: 1, title: "Services run without a majority", cause: reason, command }];
   if (quorate) return [{ code: "not-primary", level: 2, title: "Nothing is started yet", cause: reason, command }];
   const absent = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
   const missing = named(waitingFor ?? absent.map(({ name }) => name));
@@ -37,8 +40,14 @@ function quorumProblems({ quorum, nodes, localNode = "This node" }: ClusterStatu
   return [{ code: "no-quorum", level: 2, title, cause, fix, command }];
 }
 
-function fencingProblems({ fencing }: ClusterStatus): Problem[] {
+function fencingProblems(status: ClusterStatus): Problem[] {
+  const { fencing } = status;
   const create = commandLine("fence-device", "create");
+  if (fencing.unfenced) return [];
+  if (isPairWithoutFailover(status)) {
+    const { first: title, rest: fix } = splitMessage(UNFENCED_PAIR);
+    return [{ code: "fencing-disabled", level: 1, title, ...given({ fix }), command: create }];
+  }
   if (!fencing.enabled) {
     const hasDevice = fencing.devices > 0;
     return [

@@ -47,12 +47,18 @@ export function settingsOf(environment: Environment, meta: Values, traits: Trait
     avoidsCrashLoops: !meta.has("migration-threshold"),
     followsCarrier: isTrue(meta.get(FOLLOW_CARRIER)),
     failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
-    multipleActive: choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? "stop_start",
+    multipleActive: multipleActiveOf(environment, meta),
     requires: requirementOf(environment, meta, traits),
     allowMigrate: parseBoolean(meta.get("allow-migrate")) ?? traits.isRemote === true,
     critical: parseBoolean(meta.get("critical")) ?? true,
     allowUnhealthyNodes: isTrue(meta.get("allow-unhealthy-nodes")),
   };
+}
+
+/** In the unfenced mode, two instances are the normal result of a partition, and one of them must keep serving. */
+function multipleActiveOf({ properties }: Environment, meta: Values): Settings["multipleActive"] {
+  if (properties.unfenced) return "stop_unexpected";
+  return choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? "stop_start";
 }
 
 function roleLimitOf(meta: Values, { promotable }: Traits): Settings["roleLimit"] {

@@ -18,11 +18,15 @@ function missingDevice(observation: Observation): Problem[] {
   return [{ severity: "error", code: "no-fence-device", text }];
 }
 
-function multiplyActive({ instances }: Observation): Problem[] {
+function multiplyActive({ instances, definitions }: Observation): Problem[] {
   return instances
     .filter((instance) => instance.multiplyActive && !instance.removed)
     .map(({ id, active, primitive }) => {
       const nodes = active.map(({ node }) => node.name).join(", ");
+      if (definitions.properties.unfenced) {
+        const text = `"${id}" is active on several nodes (${nodes}), as after a partition in the unfenced mode. One keeps it.`;
+        return { ...errorIn(id, "multiply-active", text), severity: "warning" };
+      }
       const text = `"${id}" is active on several nodes (${nodes}), which can damage its data. The cluster applies multiple-active=${primitive.settings.multipleActive}. Find out what else starts it.`;
       return errorIn(id, "multiply-active", text);
     });

@@ -1,0 +1,45 @@
+// The unfenced mode: a view that is not primary runs services all the same. It promises and adopts nothing, so the log is as safe as in any other mode.
+
+import type { View } from "../membership/view.ts";
+import type { QuorumState } from "../messages.ts";
+import { effectiveQuorum } from "./effective.ts";
+import type { ArbiterVote, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
+import { evaluateQuorum } from "./votes.ts";
+
+/** With an older member the mode has no effect, because all members must reach the same verdict. */
+export const UNFENCED_FEATURE_LEVEL = 6;
+
+/** Whether the view may start resources. Only a primary one may also commit changes. */
+export function runsServices(standing: Pick<QuorumState, "primary" | "unfenced"> | undefined): boolean {
+  return standing?.primary === true || standing?.unfenced === true;
+}
+
+/** `evaluateQuorum`, with the unfenced mode where it is on. */
+export function evaluateView(
+  config: QuorumConfig,
+  view: View,
+  states: readonly VoterState[],
+  vote?: ArbiterVote,
+): QuorumVerdict {
+  const hasOlder = view.members.some(({ featureLevel }) => featureLevel < UNFENCED_FEATURE_LEVEL);
+  if (config.unfenced !== true || hasOlder) return evaluateQuorum(config, view, states, vote);
+
+  // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.
+  const asPair = { ...config, twoNode: true, waitForAll: true };
+  const verdict = evaluateQuorum(effectiveQuorum(asPair, view).twoNode ? asPair : config, view, states, vote);
+  return verdict.primary ? verdict : withoutMajority(verdict, config, view);
+}
+
+function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: View): QuorumVerdict {
+  const present = nodes.filter(({ id }) => view.members.some((member) => member.id === id));
+  // Such nodes have not been admitted yet, or have been removed.
+  if (present.every(({ votes, isRemoved }) => votes === 0 || isRemoved === true)) return verdict;
+
+  const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
+  const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
+  const reason =
+    absent.length === 0
+      ? `Unfenced mode: services run, but the configuration cannot be changed. ${verdict.reason}`
+      : `Unfenced mode: services run here without ${absent.join(", ")}. A node that is only cut off runs them too. Meanwhile the configuration ${change}.`;
+  return { ...verdict, quorate: true, unfenced: true, reason, advisesRecovery: false };
+}
