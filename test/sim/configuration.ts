@@ -3,6 +3,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../runtime/kernel/cib/element.ts";
 import type { CibPath } from "../../runtime/kernel/messages.ts";
+import { UNFENCED } from "../../runtime/model/cib/unfenced-mode.ts";
 import { ARBITER } from "../../runtime/services/controller/voters.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Dials } from "./dials.ts";
@@ -141,8 +142,9 @@ export function fullConfiguration(
   random: Random,
   kept: readonly Element[],
 ): Element {
+  const { fencing } = dials.setup;
   const options = pairs("cluster_property_set", "options", {
-    "stonith-enabled": "true",
+    ...(fencing === "none" ? { [UNFENCED]: "force" } : { "stonith-enabled": "true" }),
     "stonith-action": dials.stonithAction,
     "no-quorum-policy": dials.noQuorumPolicy,
     "cluster-recheck-interval": "60s",
@@ -183,6 +185,8 @@ export function fullConfiguration(
 }
 
 const DEVICE_TYPES = {
+  // The unfenced mode accepts a device, and does not use it.
+  none: "systole:dummy",
   power: "systole:dummy",
   watchdog: "systole:watchdog",
   sharedDisk: "systole:watchdog",

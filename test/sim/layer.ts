@@ -5,6 +5,7 @@ import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { SimNode } from "../../runtime/sim/environment.ts";
 import type { Computer } from "./computer.ts";
 import type { Checker, Facts } from "./observations.ts";
+import type { Setup } from "./setups.ts";
 import type { World } from "./world.ts";
 
 export interface Layer {
@@ -12,7 +13,7 @@ export interface Layer {
   /** Makes what runs in a process's main thread. */
   createNode(world: World, computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode;
   /** Fresh for one run. */
-  makeCheckers(): Checker[];
+  makeCheckers(setup: Setup): Checker[];
   /** Describes what has not converged yet; undefined if everything has. */
   whatIsMissing(facts: Facts): string | undefined;
 }

@@ -64,7 +64,7 @@ function commonTask(): Omit<Task, "seed"> {
     ...given({
       backend: oneOf("backend", values.backend, BACKENDS),
       quorum: oneOf("quorum", values.quorum, QUORUM_MODES),
-      fencing: oneOf("fencing", values.fencing, FENCING_KINDS),
+      fencing: oneOf("fencing", values.fencing, [...FENCING_KINDS, "none"]),
     }),
   };
   if (setupsFor(setup, nodes).length === 0)

@@ -29,6 +29,8 @@ const CLIENT_TIMEOUT_MS = 12_000;
 const LATE_REQUESTS_MS = 11_000;
 /** Share of requests that are sent twice at once. */
 const DUPLICATE_RATE = 0.03;
+/** In the unfenced mode: changes with --accept-loss, for each write of a register. */
+const ACCEPT_LOSS_RATE = 0.3;
 /** Between two attempts. */
 const RETRY_MS = 700;
 /** A client gives up after this many attempts. Its change may or may not be applied. */
@@ -304,6 +306,7 @@ export class Operators {
     switch (operatorAction) {
       case "register":
         this.#writeRegister();
+        if (dials.setup.fencing === "none" && this.#random.chance(ACCEPT_LOSS_RATE)) this.#writeAcceptingLoss(node);
         return;
       case "standby":
       case "online":
@@ -329,7 +332,7 @@ export class Operators {
         this.#cleanup();
         return;
       case "fence":
-        if (dials.calm) return;
+        if (dials.calm || dials.setup.fencing === "none") return;
         this.#world.observe({ seen: "fence-cause", node, why: "an operator asks for it" });
         this.#requestAnywhere((id) => ({ id, request: "fence", node: node.name, action: "reboot", who: "operator" }));
         return;
@@ -341,6 +344,16 @@ export class Operators {
     const value = this.#next;
     const edit: CibEdit = { edit: "put", parent: REGISTER_PATH, element: registerElement(register, value) };
     this.#submitWithRetries({ why: `register ${register} = ${value}`, edits: [edit] }, { register, value });
+  }
+
+  /** Asks once. It adds a pair whose id is that of the request. */
+  #writeAcceptingLoss(node: Computer): void {
+    const id = `tentative-${this.#next}`;
+    this.#next += 1;
+    const pair = element("nvpair", { id, name: `systole-${id}`, value: "1" });
+    const edits: CibEdit[] = [{ edit: "put", parent: REGISTER_PATH, element: pair }];
+    const request: ChangeRequest = { id, who: "operator", why: id, edits, acceptLoss: true };
+    node.life?.input({ type: "change", request });
   }
 
   #cleanup(): void {

@@ -17,7 +17,8 @@ export const FENCING_KINDS = ["power", "watchdog", "sharedDisk", "storage"] as c
 export interface Setup {
   readonly backend: (typeof BACKENDS)[number];
   readonly quorum: (typeof QUORUM_MODES)[number];
-  readonly fencing: (typeof FENCING_KINDS)[number];
+  /** `none`: the unfenced mode. */
+  readonly fencing: (typeof FENCING_KINDS)[number] | "none";
 }
 
 export const PLAIN_SETUP: Setup = { backend: "datagrams", quorum: "majority", fencing: "power" };
@@ -49,6 +50,15 @@ export const SETUPS: readonly Setup[] = QUORUM_MODES.flatMap((_, shift) =>
   ),
 ).filter((setup) => !REFUSED.some((refused) => matches(setup, refused)));
 
+/** The unfenced mode has other guarantees, so a seed gets it only on request. */
+const UNFENCED_SETUPS: readonly Setup[] = [
+  { backend: "datagrams", quorum: "majority", fencing: "none" },
+  { backend: "datagrams", quorum: "twoNode", fencing: "none" },
+  { backend: "engine", quorum: "majority", fencing: "none" },
+  { backend: "engine", quorum: "engineTwoNode", fencing: "none" },
+  { backend: "datagrams", quorum: "arbiter", fencing: "none" },
+];
+
 export function setupName({ backend, quorum, fencing }: Setup): string {
   return `${backend}/${quorum}/${fencing}`;
 }
@@ -63,7 +73,8 @@ export function isTwoNode({ quorum }: Setup): boolean {
 }
 
 /** Whether a quorum mode is meant for so many nodes. A tie needs an even number. */
-export function fitsSize({ quorum }: Setup, nodes: number): boolean {
+export function fitsSize({ quorum, fencing }: Setup, nodes: number): boolean {
+  if (fencing === "none" && quorum === "majority") return true;
   switch (quorum) {
     case "majority":
     case "quorumDevice":
@@ -85,7 +96,8 @@ export function smallestSize(setup: Setup): number {
 
 /** Those that match `wanted` and fit the size, if one is given. */
 export function setupsFor(wanted: Partial<Setup>, nodes: number | undefined): readonly Setup[] {
-  return SETUPS.filter((setup) => matches(setup, wanted) && (nodes === undefined || fitsSize(setup, nodes)));
+  const all = wanted.fencing === "none" ? UNFENCED_SETUPS : SETUPS;
+  return all.filter((setup) => matches(setup, wanted) && (nodes === undefined || fitsSize(setup, nodes)));
 }
 
 /** @throws Error when no setup fits. */

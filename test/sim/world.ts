@@ -102,7 +102,7 @@ export class World implements Facts {
     this.dials = dials;
     this.trace = trace;
     this.#onlyChecker = only;
-    this.#watchWith(layer.makeCheckers());
+    this.#watchWith(layer.makeCheckers(dials.setup));
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
     const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);

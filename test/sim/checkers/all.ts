@@ -1,6 +1,7 @@
 // Creates the checkers for one run.
 
 import type { Checker, Facts } from "../observations.ts";
+import type { Setup } from "../setups.ts";
 import { AcknowledgedAttributeLost } from "./acknowledged-attribute-lost.ts";
 import { AcknowledgedChangeLost } from "./acknowledged-change-lost.ts";
 import { AcknowledgedNotStored } from "./acknowledged-not-stored.ts";
@@ -15,6 +16,7 @@ import { ConfigurationsDifferAfterHealing } from "./configurations-differ-after-
 import { DiskForgets } from "./disk-forgets.ts";
 import { FencedWithoutCause } from "./fenced-without-cause.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
+import { LoneNodeIdle } from "./lone-node-idle.ts";
 import { MinorityKeepsRunning } from "./minority-keeps-running.ts";
 import { NeedlessFence } from "./needless-fence.ts";
 import { PrimaryNumberGivenTwice } from "./primary-number-given-twice.ts";
@@ -23,6 +25,7 @@ import { RemovedNodeFenced } from "./removed-node-fenced.ts";
 import { RevokedTicketReturns } from "./revoked-ticket-returns.ts";
 import { StartOfWhatRuns } from "./start-of-what-runs.ts";
 import { Stuck } from "./stuck.ts";
+import { TentativeChangeVanished } from "./tentative-change-vanished.ts";
 import { TwiceInOneView } from "./twice-in-one-view.ts";
 import { TwoActionsOnOneResource } from "./two-actions-on-one-resource.ts";
 import { TwoCoordinators } from "./two-coordinators.ts";
@@ -52,19 +55,26 @@ export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
   return [new TwoViewsOfOneId(), new TwoCoordinators(), ...logCheckers(), new Stuck(whatIsMissing)];
 }
 
-export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
+/** What only fencing guarantees. */
+function fencedCheckers(): Checker[] {
   return [
-    ...kernelCheckers(whatIsMissing),
-    new AcknowledgedAttributeLost(),
     new ActiveTwice(),
     new RecoveryBeforeFence(),
     new ActionWithoutQuorum(),
+    new MinorityKeepsRunning(),
+    new ActionUnheard(),
+  ];
+}
+
+export function allCheckers(whatIsMissing: WhatIsMissing, { fencing }: Setup): Checker[] {
+  return [
+    ...kernelCheckers(whatIsMissing),
+    new AcknowledgedAttributeLost(),
+    ...(fencing === "none" ? [new LoneNodeIdle(), new TentativeChangeVanished()] : fencedCheckers()),
     new TwoActionsOnOneResource(),
     new LeftWhileActive(),
     new StartOfWhatRuns(),
     new UnsafePlan(),
-    new MinorityKeepsRunning(),
-    new ActionUnheard(),
     new AlertsOutOfOrder(),
     new AnswerToAnotherLife(),
     new TwiceInOneView(),

@@ -47,6 +47,6 @@ export const allLayers: Layer = {
     };
     return createNode(config, initial);
   },
-  makeCheckers: () => allCheckers(whatIsMissing),
+  makeCheckers: (setup) => allCheckers(whatIsMissing, setup),
   whatIsMissing,
 };
