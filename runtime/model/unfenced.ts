@@ -25,7 +25,9 @@ export const STATELESS = "stateless";
 
 /** Agents whose services keep no data, so that two instances damage nothing. */
 const STATELESS_AGENTS: ReadonlySet<string> = new Set([
-  ...["dummy", "haproxy", "http-check", "ip-address", "nginx", "ping"].map((type) => `ocf:systole:${type}`),
+  ...["dummy", "haproxy", "http-check", "ip-address", "nginx", "ping", "script-check"].map(
+    (type) => `ocf:systole:${type}`,
+  ),
   ...["Dummy", "IPaddr", "IPaddr2", "IPsrcaddr", "IPv6addr", "MailTo", "Route", "SendArp", "ethmonitor", "nginx"].map(
     (type) => `ocf:heartbeat:${type}`,
   ),
