@@ -15,6 +15,7 @@ import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
 import type { Requester } from "./component-inputs.ts";
 import { Controller } from "./controller/controller.ts";
+import { withLocksOf } from "./controller/status/shutdown-locks.ts";
 import { voteDelayMs } from "./even-split.ts";
 import { Executor } from "./executor/executor.ts";
 import { cachingDigest } from "./executor/operation-digest.ts";
@@ -66,7 +67,8 @@ export class Components {
         self,
         quorum: (cib) => ({ ...config.kernel.quorum(cib), unfenced: isUnfenced(cib) }),
         mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
-        mergeStatus: (status, nodeStates, nowMs) => this.tickets.merge(status, nodeStates, nowMs),
+        mergeStatus: (status, nodeStates, nowMs, recorded) =>
+          this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),
         voteDelayMs: (cib, view) => voteDelayMs(cib, view, detectionTimeoutMs),
         guard: (change) => this.#admit(change),
       },

@@ -1,6 +1,11 @@
 // Generates docs/options.md from the option definitions.
 
 import {
+  INERT_OPERATION_META,
+  INERT_PROPERTIES,
+  INERT_RESOURCE_META,
+} from "../../runtime/model/validate/inert-options.ts";
+import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,
   PROPERTY_DESCRIPTIONS,
@@ -18,8 +23,13 @@ These options apply to the whole cluster, for resources or for operations. They 
 
 - \`systole property list\` and \`systole defaults list\` show the same with the current values.
 - An invalid value is refused, and the message says what is allowed.
+- An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`.
+- A setting that an earlier release stored and ignored, such as \`shutdown-lock=true\`, stays dormant after an upgrade. \`systole status\` names it. Once all nodes are upgraded,
+  \`systole property set\` or another value activates it. Applying the same configuration again does not.
 - A length of time is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;
+
+const INERT_VALUES = [INERT_PROPERTIES, INERT_RESOURCE_META, INERT_OPERATION_META].flatMap(({ values }) => values);
 
 function section(
   [title, text]: readonly [title: string, text: string],
@@ -27,6 +37,7 @@ function section(
   words: Readonly<Record<string, OptionDescription>>,
 ): string {
   const all = Object.entries(words);
+  const inert = INERT_VALUES.filter((setting) => Object.hasOwn(kinds, setting.replace(/=.*/, "")));
   const rows = all.flatMap(([name, { text: meaning, without }]) => {
     if (meaning === undefined) return [];
     const allowed = (kinds[name]?.wanted ?? "").replace(/, such as .*/, "").replace(/: a whole number.*/, "");
@@ -40,6 +51,7 @@ function section(
     ["| option | values | default | meaning |", "|---|---|---|---|", ...rows].join("\n"),
     ...(others.length === 0 ? [] : [`Aliases: ${others.join(", ")}.`]),
     ...(ignored.length === 0 ? [] : [`Accepted, but without effect: ${ignored.join(", ")}.`]),
+    `The same as the default, and so without effect: ${inert.map((setting) => `\`${setting}\``).join(", ")}.`,
   ].join("\n\n");
 }
 

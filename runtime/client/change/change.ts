@@ -19,6 +19,7 @@ import { commit, commitError } from "./commit.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { lostFencing } from "./fencing-loss.ts";
+import { withOptionWarnings } from "./ignored-options.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
 import { unreadyTargets } from "./unready-targets.ts";
@@ -66,7 +67,8 @@ export class Change {
 
   /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
   draft(): Promise<Draft> {
-    if (this.#draft === undefined || this.#spec.base === undefined) this.#draft = this.#compute();
+    if (this.#draft === undefined || this.#spec.base === undefined)
+      this.#draft = this.#compute().then((draft) => withOptionWarnings(draft, this.#spec.base !== undefined));
     return this.#draft;
   }
 

@@ -5,8 +5,11 @@ import { join, normalize } from "node:path";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { capacityProblems } from "../../model/capacity.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
+import { ignoredOptions } from "../../model/status/unused.ts";
 import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
 import { type Problem, Problems } from "../../model/validate/problem.ts";
 import { foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
@@ -101,7 +104,14 @@ export async function verifyCib(cib: Element): Promise<Problem[]> {
     ...(await unusable(cib)),
     ...environmentProblems(cib),
     ...uncarriedProblems(cib),
+    ...optionsWithoutEffect(cib),
   ];
+}
+
+function optionsWithoutEffect(cib: Element): Problem[] {
+  const place = { element: "configuration", path: "/cib/configuration" };
+  const texts = ignoredOptions(configurationAt(cib, lastWritten(cib)));
+  return texts.map((text) => ({ severity: "warning", code: "unknown-option", ...place, text }));
 }
 
 /** Problems with the bundled plugins and with the agents of this machine. */

@@ -37,7 +37,9 @@ export interface OfferingDeps extends BugInjection {
   readonly carried: CarriedState;
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly mergeNodeState: (recorded: Element, own: Element) => Element;
-  readonly mergeStatus?: ((status: Element, nodeStates: readonly Element[], nowMs: number) => Element) | undefined;
+  readonly mergeStatus?:
+    | ((status: Element, nodeStates: readonly Element[], nowMs: number, recorded: Element) => Element)
+    | undefined;
   readonly voteDelayMs?: ((cib: Element, view: View) => number) | undefined;
   readonly digestOf: (element: Element) => string;
   readonly outlet: Outlet;
@@ -124,10 +126,12 @@ export class Offering {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#waiting || this.#fetching?.log !== false || this.#fetching.status) return;
     candidate.log = shareConfiguration(candidate.log, this.#deps.carried.shown, this.#deps.digestOf);
+    const recorded = candidate.status;
     if (!isBugInjected(this.#deps, "status-not-rebuilt"))
       candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
     const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
-    candidate.status = this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs()) ?? candidate.status;
+    candidate.status =
+      this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs(), recorded) ?? candidate.status;
     candidate.status = statusForAll(candidate.status, this.#deps.view);
     if (this.#evaluateQuorum(candidate).arbiter === "wanted") this.#requestVote(candidate);
     this.#waiting = this.#arbitration.worthWaiting;

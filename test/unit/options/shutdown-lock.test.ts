@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withoutIdleHistory } from "../../../runtime/client/what-if/lean-cib.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
+import { plan } from "../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
@@ -24,6 +27,8 @@ function stopped(host: number, properties: Values = {}): Running {
   return cluster.stop(host);
 }
 
+const constraint = (xml: string) => plan([{ edit: "put", parent: CONSTRAINTS, element: parseXml(xml) }], "");
+
 const isReported = ({ cib }: Running) => clusterStatus(cib).problems.some((text) => text.includes(RELEASE));
 
 for (const host of [1, 2]) {
@@ -39,10 +44,13 @@ for (const host of [1, 2]) {
   });
 }
 
-test("The lock outlasts a later coordinator", () => {
+test("The lock outlasts a later coordinator, and decides over a preference when the node returns", () => {
   const cluster = Running.settled({ properties: { "shutdown-lock": "true" }, constraints: prefers("web", "n2") }, 5);
   cluster.stop(2).lose(1).pass(10_000);
   assert.deepEqual(cluster.where("web"), []);
+
+  cluster.change(() => constraint(prefers("web", "n4", "200"))).form([2]);
+  assert.deepEqual(cluster.nodesOf("start", "web").slice(0, 2), ["n2", "n2"]);
 });
 
 test("The limit releases it", () => {
