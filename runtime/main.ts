@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { watchForBooth } from "./api/booth-access.ts";
 import { Invitations } from "./api/invitations.ts";
-import { openMetricsServer } from "./api/metrics-server.ts";
+import { serveMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi, statusOf } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { ReadinessService } from "./api/readiness/service.ts";
@@ -19,6 +19,7 @@ import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
+import { rosterOf } from "./model/records/roster.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
@@ -35,9 +36,9 @@ import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
-import { waitForAddress } from "./node/network/address-wait.ts";
+import { openNetwork } from "./node/network/address-wait.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
-import { type NetworkLink, startNetworkThread } from "./node/network/worker-link.ts";
+import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { type NodeEnd, NodeHost } from "./node/node-host.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
@@ -265,16 +266,6 @@ function reportToSystemd(
   );
 }
 
-function openNetwork(start: ReturnType<typeof networkStart>, { log, manager }: ProcessParts): Promise<NetworkLink> {
-  return waitForAddress(
-    () => startNetworkThread(start),
-    (text) => {
-      log.write("warn", text, { code: "address-missing" });
-      void manager?.notify(["STATUS=waiting for its cluster address"]);
-    },
-  );
-}
-
 /** Returns a function that stops watching. */
 function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, network: NetworkLink): () => void {
   const text =
@@ -350,22 +341,16 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     warn: (text) => log.write("warn", text, { code: "access" }),
   });
   const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
-  const { metrics: at } = config;
-  const metrics =
-    at &&
-    openMetricsServer({
-      at,
-      report: () => handlers.status({}, OWNER),
-      statistics: host.statistics,
-      recorder: deps.recorder,
-      log,
-    });
+  const report = () => handlers.status({}, OWNER);
+  const metrics = serveMetrics(config, { report, statistics: host.statistics, recorder: deps.recorder, log });
+  const stopListening = host.events.listen({ event: () => undefined, changed: metrics.changed });
   return async () => {
     stopWatching();
     invitations.close();
     placements.close();
     readiness.close();
-    metrics?.close();
+    stopListening();
+    metrics.close();
     await api.close();
   };
 }
@@ -403,9 +388,8 @@ async function assemble(
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   closers.push(warnOfForeignManagers(machine, log));
-  const network = await openNetwork(
-    networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
-    parts,
+  const network = await openNetwork(config, parts, () =>
+    networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain, rosterOf(machine.cib)),
   );
   closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);

@@ -41,6 +41,8 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   /** A joining node receives the cluster key. */
   invite: "change",
   "member-add": "change",
+  "member-address": "change",
+  "member-replace": "change",
   "member-remove": "change",
   "key-change": "change",
   /** A backup contains secrets. */

@@ -5,7 +5,10 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { Server, TLSSocket } from "node:tls";
 import { Compile } from "typebox/schema";
-import { keyStateOf } from "../model/records/roster.ts";
+import { given } from "../kernel/objects.ts";
+import type { NodeEntry } from "../model/node-list.ts";
+import { keyStateOf, replacementOf, rosterOf } from "../model/records/roster.ts";
+import { type AddressRequest, completeLinks, refuseOtherBackend } from "../node/config/addresses.ts";
 import { type ConfiguredNode, readConfigText } from "../node/config/config.ts";
 import { readKeyFile } from "../node/config/key.ts";
 import { withNode, withNodes, withReleasedKeys } from "../node/config/node-file.ts";
@@ -24,7 +27,15 @@ import {
   SECRET_BYTES,
   type Token,
 } from "../protocol/joining.ts";
-import { addMember, clusterNodes, commit, type MembersDeps } from "./members.ts";
+import {
+  addMember,
+  clusterNodes,
+  commit,
+  existingNode,
+  type MembersDeps,
+  waitUntil,
+  waitUntilWritten,
+} from "./members.ts";
 
 /** A joining machine sends its request at once. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -40,6 +51,8 @@ export interface InvitationsDeps extends MembersDeps {
 interface Invitation {
   readonly id: string;
   readonly who: string;
+  /** The node whose place the joining machine takes. */
+  readonly replaces: string | undefined;
 }
 
 export class Invitations {
@@ -55,9 +68,23 @@ export class Invitations {
 
   /** Issues a token, and revokes all earlier ones on every node. */
   invite(request: ApiParams<"invite">): Promise<ApiResult<"invite">> {
-    const opened = this.#queue.then(() => this.#open(request));
-    this.#queue = opened.catch(() => undefined);
-    return opened;
+    return this.#enqueue(() => this.#open(request));
+  }
+
+  /** Shuts the node's machine out, and issues a token for the next one. */
+  replace({ node, ...request }: ApiParams<"member-replace">): Promise<ApiResult<"member-replace">> {
+    return this.#enqueue(async () => {
+      refuseOtherBackend(this.#deps.config);
+      refuseLoneSurvivor(this.#deps, existingNode(this.#deps, node));
+      await commit(this.#deps, request.who, { command: "replace", node });
+      return this.#open(request, node);
+    });
+  }
+
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
+    return done;
   }
 
   close(): void {
@@ -65,7 +92,7 @@ export class Invitations {
     this.#closeCurrent = undefined;
   }
 
-  async #open({ who, forMs }: ApiParams<"invite">): Promise<ApiResult<"invite">> {
+  async #open({ who, forMs }: ApiParams<"invite">, replaces?: string): Promise<ApiResult<"invite">> {
     const { log, config, host } = this.#deps;
     const id = randomUUID();
     await commit(this.#deps, who, { command: "invite", invitation: id });
@@ -74,7 +101,7 @@ export class Invitations {
     const { createServer } = await import("node:tls");
     const pskCallback = (_socket: TLSSocket, identity: string) => (identity === JOIN_IDENTITY ? secret : null);
     const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: REQUEST_TIMEOUT_MS }, (socket) =>
-      this.#serve(socket, { id, who }),
+      this.#serve(socket, { id, who, replaces }),
     );
     server.maxConnections = MAX_CONNECTIONS;
     // A client without the secret. It reports the failure itself.
@@ -133,17 +160,48 @@ export class Invitations {
   async #admit({ node, links }: JoinRequest, from: string, invitation: Invitation): Promise<JoinResponse> {
     const { config } = this.#deps;
     const wanted = config.self.links.length;
-    const given = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
-    if (given.length !== wanted) {
-      const own = config.self.links.map(({ address }) => address).join(" and ");
-      const text = `The nodes of ${config.cluster} have ${wanted} addresses each (this one: ${own}). Give those of the new machine in the same order, each with --address.`;
+    const own = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
+    if (own.length !== wanted) {
+      const example = config.self.links.map(({ address }) => address).join(" and ");
+      const text = `The nodes of ${config.cluster} have ${wanted} addresses each (this one: ${example}). Give those of the new machine in the same order, each with --address.`;
       throw new SystoleError("members-refused", text);
     }
-    await addMember(this.#deps, { who: invitation.who, node: { name: node, links: given } }, invitation.id);
+    const { id, who, replaces } = invitation;
+    const joining = { name: replaces ?? node, links: own };
+    if (replaces === undefined) await addMember(this.#deps, { who, node: joining }, id);
+    else await this.#takeOver(joining, invitation);
+
+    const generation = this.#generationOf(joining.name);
     const text = withNodes(withReleasedKeys(readConfigText(config.file), config.file), clusterNodes(this.#deps));
     const key = Buffer.from(readKeyFile(config.keyFile)).toString("hex");
-    return { cluster: config.cluster, key, config: withNode(text, node) };
+    return { cluster: config.cluster, key, config: withNode(text, joining.name), ...given({ generation }) };
   }
+
+  async #takeOver(joining: AddressRequest, { id: invitation, who }: Invitation): Promise<void> {
+    const { id, name, links } = existingNode(this.#deps, joining.name);
+    const before = this.#generationOf(name);
+
+    await commit(this.#deps, who, { command: "replace", node: name, links: completeLinks(joining, links), invitation });
+    if (!(await waitUntil(() => this.#generationOf(name) !== before)))
+      throw new SystoleError("members-refused", `${name} has changed meanwhile. See "systole events".`);
+    await waitUntilWritten(this.#deps, id);
+  }
+
+  #generationOf(name: string): number | undefined {
+    const roster = rosterOf(this.#deps.host.cib);
+    return roster && replacementOf(roster, existingNode(this.#deps, name).id)?.generation;
+  }
+}
+
+/** One of two nodes that has no quorum can get it from the operator only. */
+function refuseLoneSurvivor(deps: MembersDeps, { id, name }: NodeEntry): void {
+  const { standing } = deps.host;
+  if (standing?.established !== true || standing.primary || clusterNodes(deps).length !== 2) return;
+  if (standing.view.members.some((member) => member.id === id)) return;
+
+  const how = `If ${name} is lost for good, make sure that it is off, run "systole fence confirm ${name}", and repeat this command with --accept-loss`;
+  const text = `This node cannot change the cluster alone, so nothing was changed. ${how}: changes that only ${name} has are lost then.`;
+  throw new SystoleError("members-refused", text);
 }
 
 /** Listens on the first link whose address this machine has. Prefers the link's own port number, which a firewall is likely to allow. */

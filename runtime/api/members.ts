@@ -1,4 +1,4 @@
-// Adds and removes nodes and changes the key, and waits for the result. The roster service (services/roster/) decides and completes each change, even if this
+// Adds and removes nodes, changes their addresses and the key, and waits for the result. The roster service (services/roster/) decides and completes each change, even if this
 // node or the caller goes away.
 
 import { randomUUID } from "node:crypto";
@@ -9,13 +9,22 @@ import { didYouMean } from "../model/nearest.ts";
 import {
   endpointsOf,
   entryOf,
+  isSameLinks,
   MAX_NODES,
   mergeLists,
   type NodeEntry,
   type NodeList,
   votesOf,
 } from "../model/node-list.ts";
-import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/records/roster.ts";
+import {
+  isUnderWay,
+  keyStateOf,
+  linksIn,
+  outdatedEntries,
+  pendingRosterChanges,
+  rosterOf,
+} from "../model/records/roster.ts";
+import { completeLinks, refuseOtherBackend } from "../node/config/addresses.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { keyFingerprint, newKey } from "../node/config/key.ts";
 import { listOf } from "../node/config/node-file.ts";
@@ -26,8 +35,9 @@ import { poll } from "../os/poll.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
-import { ROSTER_FEATURE_LEVEL, type RosterCommand } from "../services/roster/contract.ts";
-import { olderRelease } from "../services/roster/coordinator.ts";
+import { strandedNodes, whyUnusable } from "../services/roster/address-changes.ts";
+import { LIVE_CHANGE_FEATURE_LEVEL, ROSTER_FEATURE_LEVEL, type RosterCommand } from "../services/roster/contract.ts";
+import { levelFor, olderRelease } from "../services/roster/coordinator.ts";
 
 export interface MembersDeps {
   readonly host: NodeHost;
@@ -37,6 +47,8 @@ export interface MembersDeps {
 /** For each stage of a change: its commit, and the members' files. */
 const STAGE_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 20;
+/** For the first heartbeats by way of a new address, in addition to the detection timeout. */
+const VERIFY_TIMEOUT_MS = 4_000;
 
 /** Refusals that do not concern the command itself, so it may be retried. */
 const TRANSIENT: ReadonlySet<string> = new Set(["coordinator-changed", "no-coordinator", "busy"]);
@@ -46,24 +58,24 @@ function refused(text: string): SystoleError {
 }
 
 /** Fails fast where waiting cannot help. A coordinator of an older release would not even respond. */
-function refuseUnready(deps: MembersDeps): void {
+function refuseUnready(deps: MembersDeps, level: number): void {
   const { standing } = deps.host;
   if (standing?.established !== true) return;
   if (!standing.primary)
     throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
-  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < ROSTER_FEATURE_LEVEL);
+  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < level);
   if (older.length > 0)
     throw refused(`${olderRelease(older.map(({ id }) => nameOf(deps, id))).refused} Nothing was changed.`);
 }
 
-/** Resolves when the command is committed. */
-export async function commit(deps: MembersDeps, who: string, command: RosterCommand): Promise<void> {
-  refuseUnready(deps);
+/** Resolves when the command is committed, with the coordinator's text. */
+export async function commit(deps: MembersDeps, who: string, command: RosterCommand): Promise<string | undefined> {
+  refuseUnready(deps, levelFor(command));
   const untilMs = nowMs() + STAGE_TIMEOUT_MS;
   let mayBeDone = false;
   for (;;) {
     const outcome = await deps.host.request({ id: randomUUID(), request: "roster", who, command });
-    if (outcome.outcome === "done") return;
+    if (outcome.outcome === "done") return outcome.text;
     mayBeDone ||= outcome.code === "coordinator-changed";
     const isTransient = TRANSIENT.has(outcome.code);
     if (isTransient && nowMs() < untilMs) await sleep(POLL_INTERVAL_MS);
@@ -76,8 +88,8 @@ export async function commit(deps: MembersDeps, who: string, command: RosterComm
 }
 
 /** Whether the condition became true in time. */
-async function waitUntil(condition: () => boolean): Promise<boolean> {
-  return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs: STAGE_TIMEOUT_MS })) === true;
+export async function waitUntil(condition: () => boolean, timeoutMs = STAGE_TIMEOUT_MS): Promise<boolean> {
+  return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs })) === true;
 }
 
 function nameOf({ config }: MembersDeps, id: NodeId): string {
@@ -96,6 +108,15 @@ function nodeNamed(deps: MembersDeps, name: string): NodeEntry | undefined {
   return clusterNodes(deps).find((node) => node.name === name);
 }
 
+export function existingNode(deps: MembersDeps, name: string): NodeEntry {
+  const node = nodeNamed(deps, name);
+  if (node !== undefined) return node;
+  const names = clusterNodes(deps).map((one) => one.name);
+  throw refused(
+    `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
+  );
+}
+
 /** Runs a step on all members. Returns their failures as text, or undefined if all succeeded. */
 async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
   const failures = (await deps.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
@@ -107,14 +128,15 @@ async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<stri
 
 /** Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better reason. */
 async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
-  refuseUnready(deps);
-  if (nodes.length > (deps.config.quorum.twoNode ? 2 : MAX_NODES)) return;
+  const outgrowsPair = deps.config.quorum.twoNode && nodes.length > 2;
+  refuseUnready(deps, outgrowsPair ? LIVE_CHANGE_FEATURE_LEVEL : ROSTER_FEATURE_LEVEL);
+  if (nodes.length > MAX_NODES) return;
   const problem = await runOnMembers(deps, { what: "nodes", step: "check", nodes });
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }
 
 /** Waits until every member's file has the changed entry. Returns the list, and the absent nodes that get it when they return. */
-async function waitUntilWritten(deps: MembersDeps, entry: NodeId): Promise<ApiResult<"member-remove">> {
+export async function waitUntilWritten(deps: MembersDeps, entry: NodeId): Promise<ApiResult<"member-remove">> {
   const isOutdated = (id: NodeId) => {
     const roster = rosterOf(deps.host.cib);
     return roster !== undefined && outdatedEntries(roster, id).includes(entry);
@@ -171,13 +193,7 @@ export async function removeMember(
 ): Promise<ApiResult<"member-remove">> {
   const { host, config } = deps;
   if (name === config.self.name) throw refused(`${name} is this node. Run the command on another one.`);
-  const node = nodeNamed(deps, name);
-  if (node === undefined) {
-    const names = clusterNodes(deps).map((one) => one.name);
-    throw refused(
-      `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
-    );
-  }
+  const node = existingNode(deps, name);
   const others = clusterNodes(deps).filter((one) => one !== node);
   if (!memberIds(deps).includes(node.id)) await checkList(deps, others);
   await commit(deps, who, { command: "remove", node: name });
@@ -189,6 +205,72 @@ export async function removeMember(
   await waitUntilWritten(deps, node.id);
   const why = `${name} runs, and without its vote the others would have no quorum. So its vote does not count any more`;
   throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
+}
+
+/** Changes the addresses of online nodes, or withdraws the change if they do not work. Those of offline nodes stay pending. */
+export async function changeAddresses(
+  deps: MembersDeps,
+  { who, nodes: requests }: ApiParams<"member-address">,
+): Promise<ApiResult<"member-address">> {
+  const { host, config } = deps;
+  const before = requests.map(({ name }) => existingNode(deps, name));
+  const wanted = requests.map((request) => {
+    const node = existingNode(deps, request.name);
+    return { ...node, links: completeLinks(request, node.links) };
+  });
+  await checkAddresses(deps, wanted);
+
+  const request = (nodes: NodeList) =>
+    commit(deps, who, { command: "address", nodes: nodes.map(({ name, links }) => ({ name, links })) });
+  const isDone = ({ id, links }: NodeEntry) =>
+    isSameLinks(entryOf(clusterNodes(deps), id)?.links ?? [], links) &&
+    linksIn(rosterOf(host.cib)?.pendingLinks, id) === undefined;
+  await request(wanted);
+
+  const members = memberIds(deps);
+  const online = wanted.filter(({ id }) => members.includes(id));
+  const roster = rosterOf(host.cib);
+  const stranded = roster
+    ? strandedNodes(
+        roster,
+        online.map(({ id }) => id),
+        members,
+      )
+    : [];
+  const isVerified = () => stranded.length > 0 || online.every(isDone);
+  if (!(await waitUntil(isVerified, VERIFY_TIMEOUT_MS + config.detectionTimeoutMs))) {
+    const cause = await request(wanted);
+    const failed = before.filter((node) => !wanted.some((one) => one.id === node.id && isDone(one)));
+    await request(failed);
+    const kept = `The address of ${failed.map(({ name }) => name).join(", ")} stays as it was`;
+    if (failed.length > 0)
+      throw refused(
+        `${cause || "The new address was not verified in time."} ${kept}. Check the routes and the firewall.`,
+      );
+  }
+
+  for (const { id } of wanted.filter(isDone)) await waitUntilWritten(deps, id);
+  const pending = wanted.filter((node) => !isDone(node));
+  const absent = clusterNodes(deps).filter(({ id }) => !members.includes(id));
+  const awaited = absent.filter(({ id }) => pending.length > 0 && entryOf([...pending, ...stranded], id));
+  const names = (nodes: NodeList) => nodes.map(({ name }) => name);
+  return { nodes: names(clusterNodes(deps)), absent: names(absent), pending: names(pending), awaited: names(awaited) };
+}
+
+/** Refuses at once what needs no datagram to be found wrong. */
+async function checkAddresses(deps: MembersDeps, wanted: NodeList): Promise<void> {
+  refuseOtherBackend(deps.config);
+  refuseUnready(deps, LIVE_CHANGE_FEATURE_LEVEL);
+  const twice = wanted.find((node) => entryOf(wanted, node.id) !== node);
+  if (twice !== undefined) throw refused(`${twice.name} is named twice, so nothing was changed.`);
+
+  const roster = rosterOf(deps.host.cib);
+  const pendingLinks = wanted.map(({ id, links }) => ({ node: id, links }));
+  const unusable = roster && pendingLinks.map((one) => whyUnusable({ ...roster, pendingLinks }, one)).find(Boolean);
+  if (unusable !== undefined) throw refused(`${unusable} Nothing was changed.`);
+
+  const problem = await runOnMembers(deps, { what: "addresses", nodes: mergeLists(wanted, clusterNodes(deps)) });
+  if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }
 
 /** Rotates the cluster key. With a fingerprint, each node must already have the new key file beside the current one. */

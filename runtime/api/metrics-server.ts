@@ -28,6 +28,24 @@ export interface MetricsServerOptions {
   readonly log: Pick<Log, "write">;
 }
 
+/** Serves the metrics if they are configured. Call `changed` when the node's address may have changed. */
+export function serveMetrics(
+  config: Pick<NodeConfig, "metrics">,
+  options: Omit<MetricsServerOptions, "at">,
+): { changed(): void; close(): void } {
+  let at = config.metrics;
+  let server = at && openMetricsServer({ ...options, at });
+  return {
+    changed() {
+      if (config.metrics?.address === at?.address) return;
+      server?.close();
+      at = config.metrics;
+      server = at && openMetricsServer({ ...options, at });
+    },
+    close: () => server?.close(),
+  };
+}
+
 /** Failures are logged, not thrown. */
 export function openMetricsServer({ at, report, statistics, recorder, log }: MetricsServerOptions): { close(): void } {
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;

@@ -2,8 +2,9 @@
 
 import { given } from "../kernel/objects.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import { acceptLoss } from "./cib/document.ts";
 import type { Connection } from "./connection.ts";
-import type { Session } from "./session.ts";
+import { queryReport, type Session } from "./session.ts";
 
 /** Every node rewrites its configuration file, and may be busy. */
 const CHANGE_TIMEOUT_MS = 60_000;
@@ -20,6 +21,27 @@ export function addMember(session: Session, node: ApiParams<"member-add">["node"
 /** The node must be stopped. */
 export function removeMember(session: Session, node: string): Promise<ApiResult<"member-remove">> {
   return session.call("member-remove", { who: session.who, node }, { timeoutMs: CHANGE_TIMEOUT_MS });
+}
+
+/** The addresses of the nodes in `pending` change later, when those in `awaited` are back. */
+export function changeAddresses(
+  session: Session,
+  nodes: ApiParams<"member-address">["nodes"],
+): Promise<ApiResult<"member-address">> {
+  return session.call("member-address", { who: session.who, nodes }, { timeoutMs: 2 * CHANGE_TIMEOUT_MS });
+}
+
+/** Creates a token with which a new machine takes the place of a node that is down. The old machine cannot return. */
+export async function replaceMember(
+  session: Session,
+  node: string,
+  { forMs, acceptsLoss }: { readonly forMs: number; readonly acceptsLoss: boolean },
+): Promise<ApiResult<"member-replace">> {
+  const isAbsent = async () => (await listMembers(session)).some(({ name, here }) => name === node && !here);
+  if (acceptsLoss && (await queryReport(session)).standing?.primary === false && (await isAbsent()))
+    await acceptLoss(session);
+
+  return session.call("member-replace", { who: session.who, node, forMs }, { timeoutMs: CHANGE_TIMEOUT_MS });
 }
 
 /** Creates a token with which new machines can join. */

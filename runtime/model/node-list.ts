@@ -33,6 +33,8 @@ export const nodeListSchema = Type.Array(nodeEntrySchema, { minItems: 1, maxItem
 
 export type NodeEntry = Static<typeof nodeEntrySchema>;
 export type NodeList = NodeEntry[];
+export type Links = NodeEntry["links"];
+export type Link = Links[number];
 
 export function entryOf(nodes: readonly NodeEntry[], id: NodeId): NodeEntry | undefined {
   return nodes.find((node) => node.id === id);
@@ -42,14 +44,23 @@ export function votesOf({ votes = 1 }: NodeEntry): number {
   return votes;
 }
 
-export function endpointsOf({ links }: { readonly links: Readonly<NodeEntry["links"]> }): string[] {
+export function endpointsOf({ links }: { readonly links: Readonly<Links> }): string[] {
   return links.map(({ address, port }) => `${address} port ${port}`);
+}
+
+/** `192.0.2.1:7405` or `[2001:db8::1]:7405`. */
+export function transportAddress({ address, port }: Link): string {
+  return `${address.includes(":") ? `[${address}]` : address}:${port}`;
+}
+
+export function isSameLinks(a: Readonly<Links>, b: Readonly<Links>): boolean {
+  return `${endpointsOf({ links: a })}` === `${endpointsOf({ links: b })}`;
 }
 
 /** Two absent entries are the same, too. */
 export function isSameEntry(a: NodeEntry | undefined, b: NodeEntry | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
-  return a.id === b.id && a.name === b.name && votesOf(a) === votesOf(b) && `${endpointsOf(a)}` === `${endpointsOf(b)}`;
+  return a.id === b.id && a.name === b.name && votesOf(a) === votesOf(b) && isSameLinks(a.links, b.links);
 }
 
 export function isSameList(a: readonly NodeEntry[], b: readonly NodeEntry[]): boolean {

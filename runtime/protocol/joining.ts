@@ -37,7 +37,13 @@ export const joinRequestSchema = Type.Object(
 
 /** The content of the new node's files, or a refusal. Open to additions. */
 export const joinResponseSchema = Type.Union([
-  Type.Object({ cluster: Type.String(), key: Type.String({ pattern: "^[0-9a-f]{64}$" }), config: Type.String() }),
+  Type.Object({
+    cluster: Type.String(),
+    key: Type.String({ pattern: "^[0-9a-f]{64}$" }),
+    config: Type.String(),
+    /** For a machine that replaces a node. `config` has the name of that node, whichever was requested. */
+    generation: Type.Optional(Type.Integer({ minimum: 1 })),
+  }),
   Type.Object({ refused: Type.String() }),
 ]);
 

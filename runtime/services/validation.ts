@@ -12,7 +12,7 @@ import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
-import { rosterOf } from "../model/records/roster.ts";
+import { isVacant, rosterOf } from "../model/records/roster.ts";
 import { excessParameters } from "../model/validate/parameter-count.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
@@ -21,6 +21,7 @@ import { sparedNodes } from "./controller/fencing/spared-nodes.ts";
 import {
   ARBITER,
   committedArbiter,
+  committedPair,
   committedVoters,
   formatVoters,
   parseVoters,
@@ -34,22 +35,22 @@ import {
 export const EXPECTED_VOTES = "systole-expected-votes";
 
 /** The quorum settings from the node's configuration file. */
-export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter" | "spared">;
+export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter" | "pair" | "spared">;
 
 /** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
   const committed = expectedVotesText(cib);
   // A malformed value can only come from an old store, and is ignored.
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
-  const arbiter = given({ arbiter: committedArbiter(cib) });
+  const votingRules = given({ arbiter: committedArbiter(cib), pair: committedPair(cib) });
   const nodes = votersUnder(cib, settings);
   const fencing = hasFencing(cib, moment);
   const voters = nodes.filter(({ votes }) => votes > 0);
   const spared = fencing && voters.length === 2 ? { spared: sparedNodes(cib, moment, voters) } : {};
-  return { ...settings, nodes, ...expected, fencing, ...arbiter, ...spared };
+  return { ...settings, nodes, ...expected, fencing, ...votingRules, ...spared };
 }
 
-/** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */
+/** Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later. */
 export function recountVotes(quorumState: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
   if (!quorumState.primary) return quorumState;
   // In a primary view, every member has the whole log.
@@ -71,7 +72,7 @@ export function recountVotes(quorumState: QuorumState, cib: Element, settings: V
     quorumState.view,
     states,
   );
-  return primary && expectedVotes !== quorumState.expectedVotes
+  return primary && (expectedVotes !== quorumState.expectedVotes || votes !== quorumState.votes)
     ? { ...quorumState, votes, expectedVotes, reason }
     : quorumState;
 }
@@ -84,6 +85,7 @@ export function wantedVoters(settings: VoteSettings, arbiter?: WantedVoters["arb
       return wantedVotes(settings);
     },
     expectedVotes: (cib) => quorumUnder(cib, settings).expectedVotes,
+    twoNode: settings.twoNode,
     ...given({ arbiter }),
   };
 }
@@ -101,11 +103,13 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
   const all: Omit<QuorumNode, "votes">[] = [...nodes, ...others.map((id) => ({ id, name: `node ${id}` }))].sort(
     (a, b) => a.id - b.id,
   );
-  const removed = new Set(rosterOf(cib)?.removed.map(({ id }) => id));
+  const roster = rosterOf(cib);
+  const removed = new Set(roster?.removed.map(({ id }) => id));
   return all.map((node) => ({
     ...node,
     votes: committed.get(node.id) ?? 0,
     ...(removed.has(node.id) && { isRemoved: true }),
+    ...(roster !== undefined && isVacant(roster, node.id) && { isVacant: true }),
   }));
 }
 

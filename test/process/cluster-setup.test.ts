@@ -1,62 +1,15 @@
 // Tests cluster setup from empty machines: one command on each of three machines, and one for the service.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { loadConfig } from "../../runtime/node/config/config.ts";
-import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import { eventually } from "../eventually.ts";
-import { type CommandResult, PROGRAM } from "../lab/cluster.ts";
-import { attempt } from "../lab/command.ts";
-import { LINKS, Network } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
-import { systole } from "../unit/cli/fake-node.ts";
+import { machines } from "./machines.ts";
 
-const MARKER = "SYSTOLE_POWER_DOMAIN";
-/** Not part of the setup, and partly polled: they run in this process, which is cheaper. */
-const IN_PROCESS = ["status", "property", "defaults", "maintenance"];
 const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';
-
-/** Machines that share only a file system. */
-function machines(t: TestContext, count: number) {
-  const directory = mkdtempSync(join(tmpdir(), "systole-setup-"));
-  const networks = new Network(count);
-  const fed = () => findProcesses({ marker: `${MARKER}=${directory}` });
-  t.after(async () => {
-    for (let left = await fed(); left.length > 0; left = await fed())
-      for (const identity of left) signalProcess(identity, "SIGKILL");
-    networks.remove();
-    rmSync(directory, { recursive: true, force: true });
-  });
-  const folder = (id: number) => join(directory, `n${id}`);
-  const invocation = (id: number, args: readonly string[]) => {
-    const [command = "", ...rest] = [...networks.enter(id), process.execPath, PROGRAM, ...args];
-    const env = { ...process.env, [MARKER]: directory, SYSTOLE_SOCKET: join(folder(id), "control.sock") };
-    return { command, rest, env };
-  };
-  const background = (id: number, ...args: readonly string[]): void => {
-    const { command, rest, env } = invocation(id, args);
-    spawn(command, rest, { env, stdio: "ignore" }).unref();
-  };
-  const run = async (id: number, ...args: readonly string[]): Promise<CommandResult> => {
-    const { command, rest, env } = invocation(id, args);
-    if (IN_PROCESS.includes(args[0] ?? ""))
-      return await systole(args, { env: { SYSTOLE_SOCKET: env.SYSTOLE_SOCKET }, columns: 240 });
-
-    return await attempt([command, ...rest], { env });
-  };
-  const does = async (id: number, ...args: readonly string[]): Promise<string> => {
-    const { code, out, err } = await run(id, ...args);
-    assert.equal(code, 0, `systole ${args.join(" ")}: ${out}${err}`);
-    return out;
-  };
-  const addresses = (id: number) => LINKS.flatMap((network) => ["--address", `${network}${id}`]);
-  const place = (id: number) => ["--dir", folder(id), "--node", `n${id}`];
-  return { run, does, background, addresses, place, folder };
-}
 
 const skip = requires("namespaces");
 
@@ -98,10 +51,10 @@ test("from empty directories to a running service", { skip }, async (t) => {
   await eventually(async () => /the token has expired/.test((await late()).err), "the end of the token");
 });
 
-test("two nodes are set up by flags alone, one continues without the other, and a third joins as instructed", {
+test("two nodes are set up by flags alone, and a third joins while the service runs", {
   skip,
 }, async (t) => {
-  const { run, does, background, addresses, place, folder: directory } = machines(t, 3);
+  const { run, does, addresses, place, folder: directory } = machines(t, 3);
   const flags = ["--two-node", "--detection-timeout", "3s", "--set", "persistTimeoutMs=20000"];
   const metrics = ["--set", "metrics.address=10.99.2.1", "--set", "metrics.port=7406"];
   const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
@@ -120,22 +73,12 @@ test("two nodes are set up by flags alone, one continues without the other, and 
   );
   assert.doesNotMatch(readFileSync(join(directory(2), "node.log"), "utf8"), /accept-loss|fence confirm/);
   assert.doesNotMatch((await run(2, "doctor")).out, /twoNode/);
-  assert.match((await run(3, ...joining(3))).err, /quorum\.twoNode.*systole maintenance on/);
 
   const shows = (id: number, text: RegExp) =>
     eventually(async () => text.test((await run(id, "status")).out), `${text} on n${id}`);
   await shows(1, /quorum \(2 of 2 votes\)/);
   await does(1, "property", "set", "stonith-enabled", "false");
   const host = /runs on (n\d)/.exec(await does(1, "resource", "create", "web", "dummy"))?.[1];
-  await does(1, "maintenance", "on");
-  for (const id of [2, 1]) {
-    await does(id, "stop");
-    if (id === 2) await shows(1, /quorum \(1 of 2 votes\)/);
-    const file = join(directory(id), "node.json");
-    writeFileSync(file, readFileSync(file, "utf8").replace(`"twoNode": true`, ""));
-    background(id, "node", file);
-    await shows(id, /quorum \(2 of 2 votes\)/);
-  }
   const { token: next } = JSON.parse(await does(1, "cluster", "invite", "--json"));
   await does(3, "cluster", "join", next, ...place(3), ...addresses(3));
   await shows(3, new RegExp(`quorum \\(3 of 3 votes\\)[\\s\\S]*web .*Started ${host}`));

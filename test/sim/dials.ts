@@ -90,6 +90,8 @@ export const OPERATION_KINDS = [
   "member-add-again",
   "member-remove",
   "member-edit",
+  "member-address",
+  "member-replace",
   "key-change",
   "ticket",
   "count-attribute",
@@ -217,9 +219,14 @@ const NEED_START_RECORDS: readonly OperationKind[] = [
   "secret-missing",
 ];
 
+/** With a lost store these may need an operator's recovery, so only members.test.ts draws them. */
+const NEED_STORES: readonly OperationKind[] = ["member-address", "member-replace"];
+
 function drawOperationWeights(random: Random, hasOlderNodes: boolean): Record<OperationKind, number> {
   return tableOf(OPERATION_KINDS, (kind) =>
-    hasOlderNodes && NEED_START_RECORDS.includes(kind) ? 0 : drawWeight(random.fork(kind)),
+    NEED_STORES.includes(kind) || (hasOlderNodes && NEED_START_RECORDS.includes(kind))
+      ? 0
+      : drawWeight(random.fork(kind)),
   );
 }
 

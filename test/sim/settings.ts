@@ -10,10 +10,12 @@ import {
   mergeLists,
   type NodeEntry,
   type NodeList,
+  transportAddress,
   votesOf,
 } from "../../runtime/model/node-list.ts";
 import { ROSTER_FEATURE_LEVEL, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
+import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
 import type { World } from "./world.ts";
@@ -30,6 +32,7 @@ export function entryFor({ id, name }: NodeName): NodeEntry {
 export class Settings {
   readonly #world: World;
   readonly #computer: Computer;
+  readonly addresses: Addresses;
   /** Undefined: Systole is not set up here. */
   file: NodeList | undefined;
   /** The key that it sends with, and the one that it also accepts during a change. */
@@ -45,10 +48,14 @@ export class Settings {
   constructor(world: World, computer: Computer) {
     this.#world = world;
     this.#computer = computer;
+    this.addresses = new Addresses(computer.id, world.dials.detectionTimeoutMs, (routes) =>
+      this.#report({ report: "routes", routes }),
+    );
   }
 
   install(nodes: NodeList, key: string): void {
     this.file = nodes;
+    this.addresses.onMachine = entryOf(nodes, this.#computer.id)?.links.map(transportAddress) ?? [];
     this.key = key;
     this.#other = undefined;
   }
@@ -81,6 +88,7 @@ export class Settings {
     this.#nodes = [];
     this.#removed = [];
     this.#use(this.#read);
+    this.addresses.use(this.#read, []);
   }
 
   get votes(): VoteSettings {
@@ -101,12 +109,29 @@ export class Settings {
   /** Whether a datagram from this machine reaches the membership worker. One from a removed node is reported instead. */
   admits(sender: Computer): boolean {
     if (!this.#opens(sender)) return false;
-    if (this.knows(sender.id)) return true;
+    const isReplaced = this.addresses.refuses(sender.settings.addresses);
+    if (this.knows(sender.id) && !isReplaced) return this.#receives(sender);
     const { nowMs } = this.#world;
-    if (entryOf(this.#removed, sender.id) !== undefined && nowMs >= this.#reportedMs + REPORT_INTERVAL_MS) {
+    if (
+      (isReplaced || entryOf(this.#removed, sender.id) !== undefined) &&
+      nowMs >= this.#reportedMs + REPORT_INTERVAL_MS
+    ) {
       this.#reportedMs = nowMs;
       this.#report({ report: "removed-node-runs", node: sender.id });
     }
+    return false;
+  }
+
+  #receives({ settings }: Computer): boolean {
+    if (!this.#takesPeers || this.addresses.receives(settings.addresses, this.#world.nowMs)) return true;
+
+    // The node finds its new address, as runtime/node/network/address-search.ts does.
+    const { id } = this.#computer;
+    const [address, port] = this.addresses.revealedBy(settings.addresses)?.split(":") ?? [];
+    const own = entryOf(this.#read, id);
+    if (address === undefined || own === undefined) return false;
+    this.#writeEntries([id], [{ ...own, links: [{ address, port: Number(port) }] }]);
+    this.reportFiles();
     return false;
   }
 
@@ -130,6 +155,7 @@ export class Settings {
       case "use-nodes":
         this.#removed = order.removed;
         this.#use(order.nodes);
+        this.addresses.use(order.nodes, order.contacts);
         this.#computer.life?.setPeers(this.peers);
         this.#later(() => undefined);
         return;

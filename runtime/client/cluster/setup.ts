@@ -6,6 +6,7 @@ import { hostname, networkInterfaces } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { NAME } from "../../model/node-list.ts";
 import { type NodeConfig, parseConfig, parseConfigFile } from "../../node/config/config.ts";
+import { generationFile } from "../../node/config/generation.ts";
 import { newKey, writeKeyFile } from "../../node/config/key.ts";
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import { checkConfiguredPlugins } from "../../node/config/plugin-check.ts";
@@ -105,10 +106,12 @@ function makeDirectory(path: string): void {
 }
 
 /** Writes both files or neither: a configuration without its key would look complete. */
-function writeFiles(file: string, text: string, key: Uint8Array): NodeConfig {
+function writeFiles(file: string, text: string, key: Uint8Array, generation?: number): NodeConfig {
   const config = parseConfig(text, file);
   makeDirectory(config.baseDirectory);
   makeDirectory(config.stateDirectory);
+  if (generation === undefined) rmSync(generationFile(file), { force: true });
+  else writeFileSync(generationFile(file), `${generation}\n`, { flush: true });
   writeKeyFile(config.keyFile, key);
   try {
     writeFileSync(file, text, { flag: "wx", mode: 0o600, flush: true });
@@ -155,11 +158,12 @@ export async function joinCluster(
   try {
     const { content, omitted } = inherit(parseConfigFile(response.config, file), pathsOf(options), settings);
     return {
-      config: writeFiles(file, formatNodeFile(content), Buffer.from(response.key, "hex")),
+      config: writeFiles(file, formatNodeFile(content), Buffer.from(response.key, "hex"), response.generation),
       notes: omitted.map((what) => `Not copied from the inviting node: ${what}. If needed here, set it in ${file}.`),
     };
   } catch (error) {
-    const text = `${errorText(error)} The cluster still expects ${node}. Correct this and run the command again, or run "systole member remove ${node}" on another node.`;
+    const instead = response.generation === undefined ? `, or run "systole member remove ${node}" on another node` : "";
+    const text = `${errorText(error)} The cluster still expects this machine. Correct this and run the command again${instead}.`;
     throw refused("file-unwritable", text);
   }
 }

@@ -47,6 +47,7 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
   const hasArbiter = config.arbiter !== undefined;
   const twoNode = (config.twoNode || engine?.twoNode === true) && counted.expectedVotes === 2 && !hasArbiter;
   const voters = config.nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
+  const hasOutgrownPair = config.twoNode && nodeVotes > 2 && config.pair === undefined && !config.alwaysWaitsForAll;
   return {
     ...unchanged,
     ...counted,
@@ -54,7 +55,7 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
     twoNode,
     quorumVotes: twoNode ? 1 : counted.quorumVotes - (isBugInjected(config, "quorum-off-by-one") ? 1 : 0),
     // With two_node, a node that was fenced must not start alone with old data.
-    waitForAll: config.waitForAll || engine?.twoNode === true,
+    waitForAll: (config.waitForAll && !hasOutgrownPair) || engine?.twoNode === true,
     tieBreaker: autoTieBreaker && !hasArbiter && voters.length > 0 ? Math.min(...voters) : undefined,
   };
 }

@@ -12,6 +12,8 @@ export interface QuorumNode {
   readonly place?: string;
   /** It was removed from the cluster and cannot return. Its vote counts until the log takes that away, too. */
   readonly isRemoved?: boolean;
+  /** Its machine is shut out, and the next one has not started yet. So it runs nothing, and needs no fence. */
+  readonly isVacant?: boolean;
 }
 
 /** A node that is not fenced while it is unseen after a start. */
@@ -26,8 +28,10 @@ export interface QuorumConfig extends BugInjection {
   readonly nodes: readonly QuorumNode[];
   /** Defaults to the sum over `nodes`. Changes only through the log. */
   readonly expectedVotes?: number;
-  /** Two nodes of one vote each: one vote is a quorum, and the survivor waits for the fence. */
+  /** While there are two votes: one vote is a quorum, and the survivor waits for the fence. */
   readonly twoNode: boolean;
+  /** While the voters grow from two or shrink to two: the nodes that may count by `twoNode`, and so cannot be outvoted. */
+  readonly pair?: readonly NodeId[];
   /** After a cluster start, there is no quorum until all nodes have been present together once. Needed with `twoNode`. */
   readonly waitForAll: boolean;
   /** The operator has set `waitForAll` explicitly, so even the last survivor of two nodes waits (last-survivor.ts). */

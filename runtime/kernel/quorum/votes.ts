@@ -163,7 +163,7 @@ function startObstacle(
   if (hasRunningMember(view) || isOverridden(view, states) || resumption?.resumes) return undefined;
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
-  const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
+  const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id) && !isExcused(config, node.id));
   // A removal may be uncommitted, so only a majority may rely on it: a minority could lack what the removed node has acknowledged since.
   const absent = count.votes * 2 > config.nodeVotes ? voters.filter(({ isRemoved }) => isRemoved !== true) : voters;
   if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
@@ -174,7 +174,11 @@ function startObstacle(
     );
   }
   const all = config.nodeVotes;
-  if (count.damaged.length > 0 && count.votes * 2 <= all && !hasLastSurvivor(config, view, states)) {
+  if (
+    count.damaged.some((id) => !isExcused(config, id)) &&
+    count.votes * 2 <= all &&
+    !hasLastSurvivor(config, view, states)
+  ) {
     const hint = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
     return (
       `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
@@ -182,6 +186,11 @@ function startObstacle(
     );
   }
   return undefined;
+}
+
+/** A start need not wait for a node that has no machine yet, if the arbiter knows whether a half has gone on since. */
+function isExcused({ arbiter, nodes }: EffectiveQuorum, id: NodeId): boolean {
+  return arbiter !== undefined && nodes.some((node) => node.id === id && node.isVacant);
 }
 
 /** Undefined if the view has enough votes. */
@@ -253,6 +262,7 @@ function findMissing(
 function unseenPeer(config: EffectiveQuorum, view: View, states: readonly VoterState[], id: NodeId): MissingMember {
   const leave = view.departures.find((departure) => departure.id === id && departure.cause === "left");
   const incarnation = leave?.incarnation ?? 0;
+  if (config.nodes.some((node) => node.id === id && node.isVacant)) return { id, incarnation, account: "fenced" };
   return { id, incarnation, account: absenceCauseOf(config, view, states, id, incarnation, false) };
 }
 
@@ -271,7 +281,7 @@ function absenceCauseOf(
     departure.cause === "left" && departure.id === id && departure.incarnation === incarnation;
   if (view.departures.some(isLeave)) return "left";
   if (states.some((state) => state.fenced.some(sameOrLater))) return "fenced";
-  if (outvoted || isBugInjected(config, "survivor-does-not-wait")) return "outvoted";
+  if ((outvoted && !config.pair?.includes(id)) || isBugInjected(config, "survivor-does-not-wait")) return "outvoted";
   // Without a fence device nothing can ever confirm it, and the operator has accepted the loss.
   if (config.acceptLoss && !config.fencing) return "loss-accepted";
   return "unaccounted";
@@ -362,10 +372,11 @@ export function refuseImpossible(config: QuorumConfig): string | undefined {
   if (needed > sum && !config.autoTieBreaker) {
     return `expected_votes is ${expected}, so ${needed} votes would be a quorum and all nodes together have ${sum}: nothing could ever be quorate, and nobody could change it back. Use at most ${2 * sum - 1}.`;
   }
-  // The first of the two is alone until the second has joined. The mode takes effect when two votes are expected.
-  if (config.twoNode && (config.nodes.length > 2 || sum !== config.nodes.length || expected !== sum)) {
+  // The mode takes effect when two votes are expected: the first node is alone at first, and a third may join.
+  const fitsPair = config.nodes.every(({ votes }) => votes <= 1) && sum >= Math.min(2, config.nodes.length);
+  if (config.twoNode && (!fitsPair || expected !== sum)) {
     return (
-      `two_node is for exactly two nodes of one vote each; ${config.nodes.length} nodes with ${sum} votes are configured ` +
+      `two_node is for nodes of one vote each; ${config.nodes.length} nodes with ${sum} votes are configured ` +
       `(expected votes ${expected}). Turn two_node off.`
     );
   }

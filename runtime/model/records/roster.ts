@@ -9,7 +9,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, PathStep } from "../../kernel/messages.ts";
 import { configSection } from "../cib/sections.ts";
-import { nodeEntrySchema, nodeListSchema } from "../node-list.ts";
+import { endpointsOf, entryOf, type Links, nodeEntrySchema, nodeListSchema, transportAddress } from "../node-list.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const ROSTER_PROPERTY = "systole-nodes";
@@ -19,6 +19,10 @@ const SET: PathStep = { name: "cluster_property_set", id: "systole-cluster" };
 const nodeId = nodeEntrySchema.properties.id;
 
 export const fingerprintSchema = Type.String({ pattern: "^[0-9a-f]{12}$" });
+
+export const MAX_GENERATION = 4_095;
+
+const nodeLinksSchema = Type.Object({ node: nodeId, links: nodeEntrySchema.properties.links });
 
 // Both records are open objects: a later release may add members.
 const rosterSchema = Type.Object({
@@ -33,6 +37,14 @@ const rosterSchema = Type.Object({
   unstarted: Type.Array(nodeId),
   /** Entries that `node` has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
+  /** New addresses that are used beside those in `nodes`, until all members have verified them. */
+  pendingLinks: Type.Optional(Type.Array(nodeLinksSchema)),
+  /** Old addresses that are used beside those in `nodes`, until no file has them. */
+  formerLinks: Type.Optional(Type.Array(nodeLinksSchema)),
+  /** Nodes whose machine was replaced: the lowest generation that is accepted, and the addresses of the old machine. */
+  replaced: Type.Optional(
+    Type.Array(Type.Object({ ...nodeLinksSchema.properties, generation: Type.Integer({ minimum: 1 }) })),
+  ),
 });
 
 const keyChangeSchema = Type.Object({
@@ -53,6 +65,7 @@ const keyStateSchema = Type.Object({
 });
 
 export type Roster = Static<typeof rosterSchema>;
+export type NodeLinks = Static<typeof nodeLinksSchema>;
 export type KeyChange = Static<typeof keyChangeSchema>;
 export type KeyState = Static<typeof keyStateSchema>;
 
@@ -82,12 +95,40 @@ export function outdatedEntries({ outdated }: Roster, node: NodeId): readonly No
   return outdated.find((one) => one.node === node)?.entries ?? [];
 }
 
+export function linksIn(list: readonly NodeLinks[] | undefined, node: NodeId): Links | undefined {
+  return list?.find((one) => one.node === node)?.links;
+}
+
+export function replacementOf({ replaced }: Roster, node: NodeId): NonNullable<typeof replaced>[number] | undefined {
+  return replaced?.find((one) => one.node === node);
+}
+
+/** True while a replaced node waits for its new machine. */
+export function isVacant(roster: Roster, node: NodeId): boolean {
+  return roster.unstarted.includes(node) && replacementOf(roster, node) !== undefined;
+}
+
 /** Describes the incomplete changes of the node list or the key. */
 export function pendingRosterChanges(cib: Element): string[] {
   const roster = rosterOf(cib);
   const { change } = keyStateOf(cib);
-  const pending = roster === undefined ? [] : roster.outdated.map((one) => outdatedText(roster, one));
+  const pending = roster === undefined ? [] : pendingNodeChanges(roster);
   return isUnderWay(change) ? [...pending, keyChangeText(change)] : pending;
+}
+
+function pendingNodeChanges(roster: Roster): string[] {
+  const awaited = roster.nodes.filter(({ id }) => isVacant(roster, id));
+  return [
+    ...roster.outdated.map((one) => outdatedText(roster, one)),
+    ...(roster.pendingLinks ?? []).map((one) => pendingLinksText(roster, one)),
+    ...awaited.map(({ name }) => `${name} waits for its new machine. For a new token: systole member replace ${name}`),
+  ];
+}
+
+function pendingLinksText({ nodes }: Roster, pending: NodeLinks): string {
+  const { name, links } = entryOf(nodes, pending.node) ?? { name: `node ${pending.node}`, links: [] };
+  const withdraw = `systole member address ${name} ${links.map(transportAddress).join(" ")}`;
+  return `${name} changes to ${endpointsOf(pending).join(", ")} as soon as the other nodes reach it there. To withdraw this: ${withdraw}`;
 }
 
 function outdatedText({ nodes, removed }: Roster, { node, entries }: Roster["outdated"][number]): string {

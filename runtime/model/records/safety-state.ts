@@ -66,6 +66,12 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   // services/validation.ts checks each step of these two.
   { of: "cluster", name: "systole-voters", fromBackup: true },
   { of: "cluster", name: "systole-arbiter", fromBackup: true },
+  {
+    of: "cluster",
+    name: "systole-pair",
+    fromBackup: true,
+    instead: "It is set while a two-node cluster grows or shrinks.",
+  },
   { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would name replicas as in sync that have fallen behind since.

@@ -44,7 +44,8 @@ export interface ConfiguredNode extends QuorumNode {
 /** Validated, with defaults filled in and absolute paths. */
 export interface NodeConfig {
   readonly cluster: string;
-  readonly self: ConfiguredNode;
+  /** Replaced when the node's address changes, as is `metrics`. */
+  self: ConfiguredNode;
   /** Sorted by id. Every part of the node reads this one list, which node-settings.ts changes in place. */
   readonly nodes: ConfiguredNode[];
   readonly keyFile: string;
@@ -93,7 +94,7 @@ export interface NodeConfig {
   /** Signature requirements for the plugins that the cluster agrees on. Default: none. */
   readonly pluginSignatures: SignatureRules;
   /** Listen address for Prometheus metrics. Default: none. */
-  readonly metrics?: { readonly address: string; readonly port: number };
+  metrics?: { readonly address: string; readonly port: number };
   readonly file: string;
   /** The directory of `file`. */
   readonly baseDirectory: string;

@@ -31,6 +31,17 @@ export function withNodes(text: string, nodes: NodeList): string {
   return replaced(text, "nodes", (indent) => formatList(nodes, indent));
 }
 
+/** Replaces the node list. Metrics that were served at an address of the local node follow it. */
+export function withNodesAndMetrics(text: string, file: string, nodes: NodeList): string {
+  const { node, metrics, nodes: before } = parseConfigFile(text, file);
+  const linksIn = (list: NodeList) => list.find(({ name }) => name === node)?.links ?? [];
+  const address = linksIn(nodes)[linksIn(before).findIndex((link) => link.address === metrics?.address)]?.address;
+
+  const written = withNodes(text, nodes);
+  if (address === undefined || address === metrics?.address) return written;
+  return replaced(written, "metrics", () => inlineJson({ ...metrics, address }));
+}
+
 /** Replaces the name of the local node. */
 export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
@@ -49,7 +60,7 @@ export function withReleasedKeys(text: string, file: string): string {
   });
 }
 
-function replaced(text: string, key: "node" | "nodes", valueText: (indent: string) => string): string {
+function replaced(text: string, key: "node" | "nodes" | "metrics", valueText: (indent: string) => string): string {
   const { body } = parse(text, { ranges: true });
   const member =
     body.type === "Object"

@@ -3,19 +3,20 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { endpointsOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
+import { endpointsOf, entryOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
 import { checkWritable, writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText } from "../../os/errors.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";
-import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
+import type { Contact, RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
+import { hasAddress } from "../network/address-search.ts";
 import type { ClusterKeys } from "../network/encryption.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
-import { networkPeers } from "../network/worker-settings.ts";
+import { networkNode, networkPeers } from "../network/worker-settings.ts";
 import { ChangeLock } from "./change-lock.ts";
 import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
 import { keyFingerprint } from "./key.ts";
 import type { KeyFiles } from "./key-files.ts";
-import { listFingerprint, listOf, withNodes } from "./node-file.ts";
+import { listFingerprint, listOf, withNodes, withNodesAndMetrics } from "./node-file.ts";
 
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
@@ -35,6 +36,7 @@ export class NodeSettings {
   /** The file as this node last read or wrote it. A manual edit takes effect at the next start. */
   #file: NodeConfig["nodes"];
   #removed: NodeList = [];
+  #contacts: readonly Contact[] = [];
   /** The keys that the network thread uses. */
   #keys: ClusterKeys;
 
@@ -54,6 +56,7 @@ export class NodeSettings {
     switch (order.order) {
       case "use-nodes":
         this.#removed = order.removed;
+        this.#contacts = order.contacts;
         this.#useNodes(order.nodes);
         this.#runAndReport(() => this.#configureNetwork(this.#keys));
         break;
@@ -72,14 +75,31 @@ export class NodeSettings {
     }
   }
 
-  /** Never rejects. Nodes of this release request only `check` and `learn`; older ones lead a whole change by such steps. */
+  /** Never rejects. Nodes of this release request only checks and `learn`; older ones lead a whole change by such steps. */
   async runStep(step: SettingsStep): Promise<Problem> {
     if (step.what === "turn") return this.#lock.take(step);
+    if (step.what === "addresses")
+      return this.#checkAddresses(step.nodes.map((node) => ({ ...node, links: [...node.links] })));
     const problem = await this.#enqueue(() =>
       step.what === "key" ? this.#runKeyStep(step) : this.#runNodesStep(step),
     );
     if (step.step !== "check") this.#reportFiles(undefined);
     return problem;
+  }
+
+  async #checkAddresses(nodes: NodeList): Promise<Problem> {
+    const { self, file } = this.#deps.config;
+    for (const { address } of entryOf(nodes, self.id)?.links ?? []) {
+      if (self.links.some((link) => link.address === address) || (await hasAddress(address))) continue;
+      return `its machine does not have the address ${address}. Add that beside the old one first, or stop the node`;
+    }
+
+    return this.#enqueue(() => {
+      const text = withNodesAndMetrics(readConfigText(file), file, nodes);
+      parseConfig(text, file);
+      checkWritable(file, text, { preserve: true, durable: true });
+      return undefined;
+    });
   }
 
   #runAndReport(work: () => Problem | Promise<Problem>): void {
@@ -102,12 +122,13 @@ export class NodeSettings {
 
   /** In place: every part of the node reads this one list. */
   #useNodes(list: NodeList): void {
-    const { nodes } = this.#deps.config;
+    const { config } = this.#deps;
     const used = list.map((node) => {
       const place = this.#file.find(({ id, name }) => id === node.id && name === node.name)?.place;
       return { ...node, votes: votesOf(node), ...given({ place }) };
     });
-    nodes.splice(0, nodes.length, ...used);
+    config.nodes.splice(0, config.nodes.length, ...used);
+    config.self = { ...config.self, links: entryOf(list, config.self.id)?.links ?? config.self.links };
   }
 
   /** Preserves the other entries on disk, which may have been edited since the start. */
@@ -118,13 +139,15 @@ export class NodeSettings {
         changed,
         listOf(list).filter(({ id }) => !entries.includes(id)),
       );
-    const { file } = this.#deps.config;
+    const { config } = this.#deps;
+    const { file } = config;
     const text = readConfigText(file);
-    const written = withNodes(text, rewrite(parseConfig(text, file).nodes));
-    parseConfig(written, file);
+    const written = withNodesAndMetrics(text, file, rewrite(parseConfig(text, file).nodes));
+    const { metrics } = parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
     writeFileAtomic(file, written, { preserve: true, durable: true });
     this.#setFile(known);
+    if (metrics !== undefined && entries.includes(config.self.id)) config.metrics = metrics;
     return undefined;
   }
 
@@ -169,12 +192,18 @@ export class NodeSettings {
   async #configureNetwork(keys: ClusterKeys): Promise<Problem> {
     const { config, network } = this.#deps;
     // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can still be fenced.
-    const peers = networkPeers(network.takesPeers ? config.nodes : this.#file, config.self.id);
+    const peers = networkPeers(network.takesPeers ? config.nodes : this.#file, config.self.id, this.#contacts);
     const removed = networkPeers(
       this.#removed.map((node) => ({ ...node, votes: 0 })),
       config.self.id,
+      [],
     );
-    const problem = await network.configure({ ...keys, peers, removed });
+    const problem = await network.configure({
+      ...keys,
+      self: networkNode(config.self, this.#contacts),
+      peers,
+      removed,
+    });
     if (problem === undefined) this.#keys = keys;
     return problem;
   }

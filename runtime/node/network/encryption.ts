@@ -7,10 +7,13 @@
 //   0  magic "S"          4  cluster (hash of its name)    20  session (random)             36  counter
 //   1  wire version      12  sender id                     28  incarnation of the sender    44  ciphertext, then 16 bytes of tag
 //   2  feature level     16  receiver id
+//
+// A machine that has replaced another hides its generation in the second half of the session, which still looks random to earlier releases.
 
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { assert } from "../../kernel/assert.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { MAX_GENERATION } from "../../model/records/roster.ts";
 
 /** Version of the header and the encryption. A node supports exactly one, and reports peers that use another. */
 export const WIRE_VERSION = 1;
@@ -49,6 +52,8 @@ export interface Decrypted {
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
   readonly bytes: Uint8Array;
+  /** The sender is a machine that was replaced. It must not be taken for its node. */
+  readonly isReplaced?: true;
 }
 
 /** The cluster keys, 256 bits each. There are two only during a key rotation. */
@@ -65,6 +70,7 @@ export interface CipherOptions extends ClusterKeys {
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
   readonly peers: readonly NodeId[];
+  readonly generation?: number | undefined;
 }
 
 interface PeerSession {
@@ -79,16 +85,18 @@ interface PeerSession {
 export class DatagramCipher {
   readonly #options: CipherOptions;
   readonly #cluster: Buffer;
-  readonly #session = randomBytes(SESSION_BYTES);
+  readonly #session: Buffer;
   #clusterKeys: readonly Uint8Array[] = [];
   #key: Buffer = Buffer.alloc(0);
   #peers: ReadonlySet<NodeId>;
   readonly #sessions = new Map<NodeId, PeerSession>();
   readonly #earliest = new Map<NodeId, Incarnation>();
+  #generations: ReadonlyMap<NodeId, number> = new Map();
   #counter = 0;
 
   constructor(options: CipherOptions) {
     this.#options = options;
+    this.#session = newSession(options);
     this.#cluster = clusterHash(options.cluster);
     this.#peers = new Set(options.peers);
     this.setKeys(options);
@@ -97,6 +105,18 @@ export class DatagramCipher {
   /** Accepts datagrams from these peers only. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = new Set(peers);
+  }
+
+  /** The lowest generation that is accepted of each peer. */
+  setGenerations(generations: ReadonlyMap<NodeId, number>): void {
+    this.#generations = generations;
+    for (const [peer, { session, incarnation }] of this.#sessions)
+      if (this.#isReplaced(peer, session, incarnation)) this.#sessions.delete(peer);
+  }
+
+  #isReplaced(peer: NodeId, session: Buffer, incarnation: Incarnation): boolean {
+    const lowest = this.#generations.get(peer) ?? 0;
+    return lowest > 0 && generationOf(session, incarnation) < lowest;
   }
 
   /** Treats earlier incarnations of this peer as replays. */
@@ -150,6 +170,9 @@ export class DatagramCipher {
     const keys = current?.keys ?? this.#deriveKeys(from, session);
     const plain = decryptWithAny(bytes, keys);
     if (plain === undefined) return "wrong-key";
+    const featureLevel = bytes.readUInt16BE(2);
+    if (current === undefined && this.#isReplaced(from, session, incarnation))
+      return { from, incarnation, featureLevel, bytes: plain, isReplaced: true };
     if (incarnation < (this.#earliest.get(from) ?? 0)) return "old-life";
     let state = current;
     if (state === undefined) {
@@ -159,7 +182,7 @@ export class DatagramCipher {
       this.#sessions.set(from, state);
     }
     state.window.add(counter);
-    return { from, incarnation: state.incarnation, featureLevel: bytes.readUInt16BE(2), bytes: plain };
+    return { from, incarnation: state.incarnation, featureLevel, bytes: plain };
   }
 
   #checkHeader(bytes: Buffer): DecryptionFailure | undefined {
@@ -181,6 +204,23 @@ export class DatagramCipher {
     const context = Buffer.concat([Buffer.from("systole datagram"), info, session]);
     return this.#clusterKeys.map((key) => Buffer.from(hkdfSync("sha256", key, this.#cluster, context, 32)));
   }
+}
+
+function newSession({ incarnation, generation }: CipherOptions): Buffer {
+  const session = randomBytes(SESSION_BYTES);
+  if (generation !== undefined) session.writeInt32BE(generationMask(session, incarnation) ^ generation, 4);
+  return session;
+}
+
+/** 0 for a node's first machine, whose session is all random. One in a million of those passes for a later one. */
+function generationOf(session: Buffer, incarnation: Incarnation): number {
+  const generation = (generationMask(session, incarnation) ^ session.readInt32BE(4)) >>> 0;
+  return generation <= MAX_GENERATION ? generation : 0;
+}
+
+/** Depends on the incarnation, so that the sessions of two incarnations still differ in 64 bits: each is a key. */
+function generationMask(session: Buffer, incarnation: Incarnation): number {
+  return createHash("sha256").update(session.subarray(0, 4)).update(`${incarnation}`).digest().readInt32BE(0);
 }
 
 function decryptWithAny(bytes: Buffer, keys: readonly Buffer[]): Uint8Array | undefined {

@@ -13,10 +13,15 @@ import type { ClusterKeys } from "./encryption.ts";
 
 export interface NetworkNode extends TransportPeer {
   readonly number: NodeId;
+  /** See `Contact`. Of this node, `generation` is that of its machine. */
+  readonly second?: readonly string[];
+  readonly retired?: readonly string[];
+  readonly generation?: number;
 }
 
 /** The settings that may change at run time. */
 export interface NetworkSettings extends ClusterKeys {
+  readonly self: NetworkNode;
   readonly peers: readonly NetworkNode[];
   /** Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores them. */
   readonly removed?: readonly NetworkNode[];
@@ -25,7 +30,6 @@ export interface NetworkSettings extends ClusterKeys {
 /** The worker's start data. */
 export interface NetworkStart extends NetworkSettings {
   readonly cluster: string;
-  readonly self: NetworkNode;
   readonly timing: Pick<WorkerConfig, "heartbeatIntervalMs" | "detectionTimeoutMs" | "mainSilenceMs">;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;

@@ -1,25 +1,34 @@
 // Derives the network thread's settings from the node's configuration.
 
-import { isIPv6 } from "node:net";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { transportAddress } from "../../model/node-list.ts";
+import type { Roster } from "../../model/records/roster.ts";
+import type { Contact } from "../../services/roster/contract.ts";
+import { contactsOf } from "../../services/roster/own-list.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
+import { readGeneration } from "../config/generation.ts";
+import { listOf } from "../config/node-file.ts";
 import type { ClusterKeys } from "./encryption.ts";
 import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
+/** `roster` is the stored one: after a restart during a change of address, only the second address may work. */
 export function networkStart(
   config: NodeConfig,
   keys: ClusterKeys,
   incarnation: Incarnation,
   featureLevel: number,
   chain: ChainPosition,
+  roster?: Roster,
 ): NetworkStart {
   const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
   const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
+  const contacts = transport.name === "udp" ? contactsOf(roster, self.id, listOf(nodes)) : [];
   return {
     cluster,
     ...keys,
-    self: networkNode(self),
-    peers: networkPeers(nodes, self.id),
+    self: { ...networkNode(self, contacts), ...given({ generation: readGeneration(config.file) }) },
+    peers: networkPeers(nodes, self.id, contacts),
     timing: { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs },
     incarnation,
     featureLevel,
@@ -33,11 +42,20 @@ export function networkStart(
   };
 }
 
-export function networkPeers(nodes: readonly ConfiguredNode[], self: number): readonly NetworkNode[] {
-  return nodes.filter((node) => node.id !== self).map(networkNode);
+export function networkPeers(
+  nodes: readonly ConfiguredNode[],
+  self: number,
+  contacts: readonly Contact[],
+): readonly NetworkNode[] {
+  return nodes.filter((node) => node.id !== self).map((node) => networkNode(node, contacts));
 }
 
-function networkNode({ id, name, links }: ConfiguredNode): NetworkNode {
-  const addresses = links.map(({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`);
-  return { number: id, id: name, addresses };
+export function networkNode({ id, name, links }: ConfiguredNode, contacts: readonly Contact[]): NetworkNode {
+  const { second, retired, generation } = contacts.find(({ node }) => node === id) ?? {};
+  return {
+    number: id,
+    id: name,
+    addresses: links.map(transportAddress),
+    ...given({ second: second?.map(transportAddress), retired: retired?.map(transportAddress), generation }),
+  };
 }

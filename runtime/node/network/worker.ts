@@ -12,15 +12,16 @@ import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { nameThread, yieldCpu } from "../../os/scheduling-priority.ts";
 import { realTimers } from "../../os/timers.ts";
-import type { OpenedTransport } from "../../plugin-host/contracts.ts";
 import { openTransport } from "../../plugin-host/transports.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import type { Route } from "../../services/roster/contract.ts";
 import { Outsiders } from "../config/outsiders.ts";
 import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
 import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { PeerCounters } from "./peer-counters.ts";
+import { HeardRoutes, Routes, type RoutesDeps } from "./routes.ts";
 import { transportFailure } from "./transport-failure.ts";
 import type { FromNetwork, NetworkNode, NetworkSettings, NetworkStart, ToNetwork } from "./worker-protocol.ts";
 
@@ -43,12 +44,12 @@ function post(message: FromNetwork): void {
   else port.postMessage(message);
 }
 
-type OpenTo = (peers: readonly NetworkNode[]) => Promise<OpenedTransport>;
+type OpenTo = (self: NetworkNode, peers: readonly NetworkNode[]) => Promise<Routes>;
 
 class NetworkThread {
-  #transport: OpenedTransport;
+  #routes: Routes;
+  #self = start.self;
   readonly #openTo: OpenTo;
-  readonly #closing: AbortController;
   readonly #counters: PeerCounters;
   readonly #codec: DatagramParts;
   readonly #cipher: DatagramCipher;
@@ -58,6 +59,11 @@ class NetworkThread {
   readonly #driver: Driver<WorkerInput, WorkerEffect>;
   /** Peers of the transport that the membership does not know. */
   #removed: ReadonlySet<number> = new Set();
+  /** Only while an address changes. */
+  #tracksRoutes = false;
+  readonly #heard = new HeardRoutes(start.timing.detectionTimeoutMs, (routes) =>
+    post({ type: "roster", report: "routes", routes }),
+  );
   readonly #levels = new Map<number, number>();
   readonly #outsiders = new Outsiders({
     incarnation: start.incarnation,
@@ -70,7 +76,7 @@ class NetworkThread {
       return isReachable ? this.#levels.get(number) : undefined;
     },
     send: (number, datagram) => {
-      for (let link = 0; link < this.#transport.connection.links; link += 1) this.#send(number, link, datagram);
+      for (let link = 0; link < this.#routes.links; link += 1) this.#send(number, link, datagram);
     },
     report: post,
   });
@@ -81,16 +87,15 @@ class NetworkThread {
   /** No resource runs here, according to the main thread's last message. */
   #isIdle = true;
 
-  constructor(transport: OpenedTransport, openTo: OpenTo, closing: AbortController) {
+  constructor(routes: Routes, openTo: OpenTo) {
     const { cluster, self, peers, incarnation, featureLevel, chain, timing } = start;
     const numbers = peers.map((peer) => peer.number);
-    this.#transport = transport;
+    this.#routes = routes;
     this.#openTo = openTo;
-    this.#closing = closing;
     this.#counters = new PeerCounters(cluster, peers);
-    this.#setPeers(peers);
-    this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers });
-    const datagramBytes = Math.min(transport.provides.maxBytes, DATAGRAM_BYTES);
+    this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers, generation: self.generation });
+    this.#setNodes(self, peers);
+    const datagramBytes = Math.min(routes.provides.maxBytes, DATAGRAM_BYTES);
     this.#codec = new DatagramParts(datagramBytes);
     this.#driver = new Driver({
       machine: createMembershipWorker({
@@ -99,10 +104,10 @@ class NetworkThread {
         incarnation,
         featureLevel,
         peers: numbers,
-        links: transport.connection.links,
+        links: routes.links,
         fragmentBytes: datagramBytes - ENCRYPTION_OVERHEAD_BYTES - FRAGMENT_HEAD_BYTES,
         chain,
-        backendViews: transport.provides.views,
+        backendViews: routes.provides.views,
       }),
       perform: (effect, atMs) => this.#perform(effect, atMs),
       onBug: reportBug,
@@ -112,22 +117,26 @@ class NetworkThread {
   }
 
   start(): void {
-    const { connection, provides } = this.#transport;
-    post({ type: "ready", links: connection.links, takesPeers: !provides.views });
+    const { links, provides } = this.#routes;
+    post({ type: "ready", links, takesPeers: !provides.views });
     this.#driver.wake();
   }
 
-  #setPeers(peers: readonly NetworkNode[]): void {
+  #setNodes(self: NetworkNode, peers: readonly NetworkNode[]): void {
+    this.#self = self;
     this.#peers = peers;
     this.#names = new Map(peers.map((peer) => [peer.number, peer.id]));
     this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
+    this.#cipher.setGenerations(new Map(peers.map(({ number, generation = 0 }) => [number, generation])));
+    this.#tracksRoutes = [self, ...peers].some(({ second }) => second !== undefined);
+    if (!this.#tracksRoutes) this.#heard.clear();
   }
 
-  async #applySettings({ peers, removed = [], ...keys }: NetworkSettings): Promise<void> {
+  async #applySettings({ self, peers, removed = [], ...keys }: NetworkSettings): Promise<void> {
     this.#cipher.setKeys(keys);
     const all = [...peers, ...removed].sort((a, b) => a.number - b.number);
-    if (JSON.stringify(all) !== JSON.stringify(this.#peers)) await this.#connectTo(all);
-    this.#setPeers(all);
+    if (addressesOf([self, ...all]) !== addressesOf([this.#self, ...this.#peers])) await this.#connectTo(self, all);
+    this.#setNodes(self, all);
     this.#removed = new Set(removed.map((peer) => peer.number));
     this.#counters.setPeers(peers);
     this.#cipher.setPeers(all.map((peer) => peer.number));
@@ -135,21 +144,22 @@ class NetworkThread {
   }
 
   /** Reopens the transport. Datagrams sent meanwhile are lost, which the protocol tolerates at any time. */
-  async #connectTo(peers: readonly NetworkNode[]): Promise<void> {
-    await this.#transport.connection.close();
+  async #connectTo(self: NetworkNode, peers: readonly NetworkNode[]): Promise<void> {
+    await this.#routes.close();
     try {
-      this.#transport = await this.#openTo(peers);
+      this.#routes = await this.#openTo(self, peers);
     } catch (error) {
-      this.#transport = await this.#openTo(this.#peers);
+      this.#routes = await this.#openTo(this.#self, this.#peers);
       throw error;
     }
   }
 
-  receive(from: string, link: number, encrypted: Uint8Array): void {
+  receive(route: Route, link: number, encrypted: Uint8Array): void {
     const atMs = nowMs();
-    const sender = this.#numbers.get(from);
+    const sender = route.node;
+    const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
-    if (sender !== undefined && this.#removed.has(sender)) {
+    if (this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced)) {
       if (typeof decrypted !== "string") this.#outsiders.receivedFromRemoved(sender, decrypted.incarnation, atMs);
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
       return;
@@ -164,6 +174,7 @@ class NetworkThread {
     else if (decoded.value.incarnation !== decrypted.incarnation) this.#drop(from, link, "wrong-life", encrypted, atMs);
     else {
       this.#counters.received(this.#names.get(decrypted.from) ?? from, link, decrypted.incarnation, atMs);
+      if (this.#tracksRoutes) this.#heard.add(route, atMs);
       this.#levels.set(decrypted.from, decrypted.featureLevel);
       const datagram = decoded.value;
       if (datagram.type === "configured" || datagram.type === "removed")
@@ -173,10 +184,8 @@ class NetworkThread {
   }
 
   #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
-    const name = this.#names.get(number);
-    if (name === undefined) return;
     for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
-      this.#transport.connection.send(name, link, this.#cipher.encrypt(number, plain));
+      this.#routes.send(number, link, () => this.#cipher.encrypt(number, plain), datagram.type === "removed");
   }
 
   /** The transport's backend reports a new view. Nodes that are not configured are ignored. */
@@ -208,7 +217,7 @@ class NetworkThread {
         this.#configureWatchdog(message);
         break;
       case "report": {
-        const downLinks = this.#transport.connection.downLinks?.() ?? [];
+        const downLinks = this.#routes.downLinks();
         post({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
         break;
       }
@@ -317,10 +326,16 @@ class NetworkThread {
   async #close(): Promise<void> {
     this.#driver.stop();
     if (this.#isIdle) this.#disarm();
-    this.#closing.abort();
-    await this.#transport.connection.close();
+    this.#routes.abort();
+    await this.#routes.close();
     port.close();
   }
+}
+
+function addressesOf(nodes: readonly NetworkNode[]): string {
+  return JSON.stringify(
+    nodes.map(({ number, id, addresses, second, retired }) => [number, id, addresses, second, retired]),
+  );
 }
 
 /** This thread has no log, so the main thread reports the bug and exits. */
@@ -329,20 +344,18 @@ function reportBug(error: unknown): void {
 }
 
 async function run(): Promise<void> {
-  const closing = new AbortController();
   let thread: NetworkThread | undefined;
   /** A view that the transport reported before the thread was ready. */
   let firstView: TransportView | undefined;
   const { name, parameters } = start.transport;
-  const plain = ({ id, addresses }: NetworkNode) => ({ id, addresses });
-  const openTo: OpenTo = (peers) =>
+  const open: RoutesDeps["open"] = (self, peers, datagram, signal) =>
     openTransport({
       name,
       parameters,
-      self: plain(start.self),
-      peers: peers.map(plain),
+      self,
+      peers,
       sink: {
-        datagram: (from, link, bytes) => thread?.receive(from, link, bytes),
+        datagram,
         view: (view) => {
           if (thread === undefined) firstView = view;
           else thread.receiveView(view);
@@ -353,10 +366,16 @@ async function run(): Promise<void> {
       pluginsBase: start.pluginsBase,
       stateDirectory: start.stateDirectory,
       log: (line) => post({ type: "log", line }),
-      signal: closing.signal,
+      signal,
     });
+  const deps: RoutesDeps = {
+    open,
+    receive: (route, link, bytes) => thread?.receive(route, link, bytes),
+    warn: (text) => post({ type: "log", line: { level: "warn", text, plugin: `comms/${name}` } }),
+  };
+  const openTo: OpenTo = (self, peers) => new Routes(deps, self, peers).open();
   try {
-    thread = new NetworkThread(await openTo(start.peers), openTo, closing);
+    thread = new NetworkThread(await openTo(start.self, start.peers), openTo);
   } catch (error) {
     post({ type: "failed", ...transportFailure(error, name) });
     port.close();

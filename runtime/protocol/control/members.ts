@@ -24,6 +24,9 @@ const newNodeSchema = Type.Object(
 /** Long enough to set up the machines. */
 export const MAX_INVITATION_MS = 24 * 60 * 60_000;
 
+const invitationMs = Type.Integer({ minimum: 1_000, maximum: MAX_INVITATION_MS });
+const invitation = Type.Object({ token: Type.String(), untilEpochMs: Type.Number() }, closed);
+
 const changedNodes = { nodes: Type.Array(Type.String()), absent: Type.Array(Type.String()) };
 
 export const MEMBER_METHODS = {
@@ -42,8 +45,27 @@ export const MEMBER_METHODS = {
   },
   /** Issues a token with which new machines can join until it expires. Revokes the previous token. */
   invite: {
-    params: Type.Object({ who: text, forMs: Type.Integer({ minimum: 1_000, maximum: MAX_INVITATION_MS }) }, closed),
-    result: Type.Object({ token: Type.String(), untilEpochMs: Type.Number() }, closed),
+    params: Type.Object({ who: text, forMs: invitationMs }, closed),
+    result: invitation,
+  },
+  /** Changes the addresses of nodes. Those in `pending` change when the offline nodes in `awaited` are back. */
+  "member-address": {
+    params: Type.Object(
+      {
+        who: text,
+        nodes: Type.Array(Type.Object({ name: id, links: newNodeSchema.properties.links }, closed), { minItems: 1 }),
+      },
+      closed,
+    ),
+    result: Type.Object(
+      { ...changedNodes, pending: Type.Array(Type.String()), awaited: Type.Array(Type.String()) },
+      closed,
+    ),
+  },
+  /** Shuts out the machine of a node that is down, and issues a token with which a new one takes its place. */
+  "member-replace": {
+    params: Type.Object({ who: text, node: id, forMs: invitationMs }, closed),
+    result: invitation,
   },
   /** Removes a stopped node. */
   "member-remove": {

@@ -1,4 +1,4 @@
-// Schema of the steps that one node requests on the other nodes' files. This release requests two: `check` a node list, and `learn` a new key; the rest follows
+// Schema of the steps that one node requests on the other nodes' files. This release requests checks of a node list, and to `learn` a new key; the rest follows
 // from the log.
 // Nodes of feature level 4 or lower lead a whole change by these steps.
 
@@ -32,6 +32,8 @@ export const settingsStepSchema = Type.Union([
     },
     closed,
   ),
+  /** Tests whether the node could change to the addresses of this list. Since feature level 6. */
+  Type.Object({ what: Type.Literal("addresses"), nodes: nodeListSchema }, closed),
   /** For a member that missed a change. It adopts the list if its own has one of the fingerprints in `insteadOf`. */
   Type.Object(
     {

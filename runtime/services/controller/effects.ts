@@ -31,6 +31,8 @@ export interface WantedVoters {
   readonly votes: ReadonlyMap<NodeId, number>;
   /** The minimum expected votes, configured or committed. */
   readonly expectedVotes: (cib: Element) => number | undefined;
+  /** With two votes, each node can go on alone. */
+  readonly twoNode?: boolean;
   /** An arbiter should have a vote if the total is even. */
   readonly arbiter?: { readonly cluster: string };
 }

@@ -3,6 +3,9 @@
 // Configuration files cannot change on all nodes at once, and lists that differ by more than one vote allow two disjoint majorities. So the list in the CIB
 // counts, and the coordinator of a primary view moves it towards the configured one in steps that keep its own majority.
 // The arbiter's vote is a separate entry, granted when the list is settled and revoked before it changes (services/arbiter).
+//
+// With two_node, one of two votes is a quorum, and need not overlap a majority of three. So the list passes through a joint state on its way from two votes and
+// back: it needs a majority, and still cannot outvote a node of the pair. docs/internals/roster.md has the argument.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -14,7 +17,10 @@ import { type ControllerConfig, type ControllerContext, nodeName } from "./effec
 export const VOTERS = "systole-voters";
 /** The cluster property with the register of the arbiter that has a vote. */
 export const ARBITER = "systole-arbiter";
-/** The property set for both. */
+/** The cluster property with the ids of a two-node pair, during the joint state: `1 2`. */
+const PAIR = "systole-pair";
+const PAIR_FEATURE_LEVEL = 6;
+/** The property set for all three. */
 const SET = "systole-cluster";
 const ENTRY = /^([1-9]\d{0,9}):(\d{1,5})$/;
 
@@ -40,6 +46,7 @@ export function formatVoters(votes: Votes): string {
 interface Texts {
   readonly voters: string | undefined;
   readonly arbiter: string | undefined;
+  readonly pair: string | undefined;
 }
 
 /** Cached per <crm_config>, because it is read in every step. */
@@ -50,7 +57,8 @@ function textsOf(cib: Element): Texts | undefined {
   if (config === undefined) return undefined;
   let known = texts.get(config);
   if (known === undefined) {
-    known = { voters: readPair(config, VOTERS)?.value, arbiter: readPair(config, ARBITER)?.value };
+    const [voters, arbiter, pair] = [VOTERS, ARBITER, PAIR].map((name) => readPair(config, name)?.value);
+    known = { voters, arbiter, pair };
     texts.set(config, known);
   }
   return known;
@@ -79,6 +87,11 @@ export function votersText(cib: Element): string | undefined {
 export function committedArbiter(cib: Element): string | undefined {
   const text = textsOf(cib)?.arbiter;
   return text === "" ? undefined : text;
+}
+
+/** The nodes that may still count by the two-node rule; undefined outside the joint state. */
+export function committedPair(cib: Element): NodeId[] | undefined {
+  return textsOf(cib)?.pair?.split(" ").map(Number);
 }
 
 /** Grants the arbiter's vote, or revokes it if `register` is undefined. */
@@ -143,20 +156,49 @@ export function reconcileVoters(
   if (committedArbiter(committedCib) !== undefined || committedArbiter(context.writer.working) !== undefined) return;
   // Wait for the previous step to commit.
   if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
+  if (textsOf(context.writer.working)?.pair !== textsOf(committedCib)?.pair) return;
   const committed = committedVoters(committedCib);
   if (committed === undefined) {
     context.writer.write([votersEdit(wanted.votes), ...foundingActivations(context.writer.working)]);
     return;
   }
-  if (votesBetween(committed, wanted.votes) === 0) return;
+  const pair = textsOf(committedCib)?.pair;
+  if (pair === undefined && votesBetween(committed, wanted.votes) === 0) return;
   const present = quorumState.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
-  if (next === undefined) return;
-  context.writer.write([votersEdit(next)]);
-  const changed = [...next].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
+  const step = stepTowards(committed, next, pair, wanted.twoNode === true);
+  const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < PAIR_FEATURE_LEVEL);
+  if (step.pair !== undefined && hasOlderMember) return;
+  const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];
+  if (edits.length > 0) context.writer.write(edits);
+  if (step.votes === undefined) return;
+  const changed = [...step.votes].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
   const phrases = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
   const text = `the votes are changed as the configuration of the nodes says, one at a time: ${phrases.join(", ")} from now on`;
   context.report({ kind: "view", code: "voters", text, severity: "info" });
+}
+
+/** The next list, if it may follow at once, and the pair to commit with it. */
+export function stepTowards(
+  committed: Votes,
+  next: Votes | undefined,
+  pair: string | undefined,
+  twoNode: boolean,
+): { readonly votes: Votes | undefined; readonly pair: string | undefined } {
+  const [leaves, reaches] = [committed, next].map((votes) => {
+    const ids = [...(votes ?? [])].flatMap(([id, count]) => Array.from({ length: count }, () => id));
+    return twoNode && ids.length === 2 ? ids.sort((a, b) => a - b).join(" ") : undefined;
+  });
+
+  if (reaches !== undefined && sumOf([...committed.values()]) > 2)
+    return pair === reaches ? { votes: next, pair: undefined } : { votes: undefined, pair: reaches };
+  if (pair !== undefined || next === undefined) return { votes: undefined, pair: undefined };
+  return { votes: next, pair: leaves };
+}
+
+function pairEdit(pair: string | undefined): CibEdit {
+  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, { name: "nvpair", id: `${SET}-pair` }];
+  return pair === undefined ? { edit: "delete", path } : { edit: "set", path, attributes: { name: PAIR, value: pair } };
 }
 
 function votersEdit(votes: Votes): CibEdit {

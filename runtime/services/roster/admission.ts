@@ -5,7 +5,7 @@ import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { entryOf } from "../../model/node-list.ts";
-import { type Roster, rosterOf } from "../../model/records/roster.ts";
+import { isVacant, type Roster, rosterOf } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
@@ -39,9 +39,9 @@ function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
   return isBugInjected(known, "node-list-forgotten") ? undefined : rosterOf(cib);
 }
 
-/** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. */
+/** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. A replaced node never lost its vote. */
 export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
-  return roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true;
+  return isVacant(roster, id) || (roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true);
 }
 
 /** A restored configuration may bring the <node> back at any time. */

@@ -3,15 +3,20 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
+import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 
 export const ROSTER_FEATURE_LEVEL = 5;
+/** For a change of address, the replacement of a machine, and the growth of a two-node cluster. */
+export const LIVE_CHANGE_FEATURE_LEVEL = 6;
 
 const closed = { additionalProperties: false } as const;
 const id = Type.String({ minLength: 1, maxLength: 256 });
 const who = Type.String({ maxLength: 8_192 });
 const entry = nodeEntrySchema.properties;
+
+/** A datagram of `node` has come `from` one address and arrived `at` another. */
+const routeSchema = Type.Object({ node: entry.id, from: Type.String(), at: Type.String() }, closed);
 
 const filesSchema = Type.Object(
   {
@@ -19,6 +24,8 @@ const filesSchema = Type.Object(
     /** The sending key, and the second key that is accepted during a key change. */
     key: fingerprintSchema,
     otherKey: Type.Optional(fingerprintSchema),
+    /** While an address changes: the routes that work. */
+    routes: Type.Optional(Type.Array(routeSchema)),
   },
   closed,
 );
@@ -37,6 +44,24 @@ const commandSchema = Type.Union([
     closed,
   ),
   Type.Object({ command: Type.Literal("remove"), node: Type.String({ maxLength: 1_024 }) }, closed),
+  /** Answered when the addresses are pending, with what they wait for. */
+  Type.Object(
+    {
+      command: Type.Literal("address"),
+      nodes: Type.Array(Type.Object({ name: entry.name, links: entry.links }, closed)),
+    },
+    closed,
+  ),
+  /** The join of the new machine adds its `links` and its `invitation`. */
+  Type.Object(
+    {
+      command: Type.Literal("replace"),
+      node: entry.name,
+      links: Type.Optional(entry.links),
+      invitation: Type.Optional(id),
+    },
+    closed,
+  ),
   /** Revokes all earlier invitations. */
   Type.Object({ command: Type.Literal("invite"), invitation: id }, closed),
   /** The caller then distributes the key, and the rest is automatic. Keys never enter the log. */
@@ -54,6 +79,7 @@ export const rosterRequestSchema = Type.Object(
   closed,
 );
 
+export type Route = Static<typeof routeSchema>;
 export type NodeFiles = Static<typeof filesSchema>;
 export type RosterMessage = Static<typeof rosterMessageSchema>;
 export type RosterCommand = Static<typeof commandSchema>;
@@ -61,6 +87,17 @@ export type RosterRequest = Static<typeof rosterRequestSchema>;
 
 export interface Refusal {
   readonly refused: string;
+}
+
+/** What the network has to know of a node besides its entry. */
+export interface Contact {
+  readonly node: NodeId;
+  /** Addresses that it uses beside those of its entry. */
+  readonly second?: Links;
+  /** Machines of an earlier generation are refused. */
+  readonly generation?: number;
+  /** Where such a machine may run. It is only notified of its replacement. */
+  readonly retired?: Links;
 }
 
 /** A node list sent to a node outside the view. Version 0: the cluster has no roster. */
@@ -80,7 +117,8 @@ export type RosterReport =
       readonly problem?: string;
     }
   | { readonly report: "announcement"; readonly announcement: Announcement }
-  /** A datagram has arrived from a removed node. */
+  | { readonly report: "routes"; readonly routes: Route[] }
+  /** A datagram has arrived from a removed node, or from a machine that was replaced. */
   | { readonly report: "removed-node-runs"; readonly node: NodeId }
   /** Another node reports that this one was removed. Outside a primary view it adds its roster version, which may be outdated. */
   | { readonly report: "removed"; readonly by: NodeId; readonly version?: number };
@@ -88,7 +126,12 @@ export type RosterReport =
 /** To the host. `use-nodes`, `write-nodes` and `key` are answered by the report `files`. */
 export type RosterOrder =
   /** Replaces the node list and the transport's peers. `removed` are only notified of their removal. */
-  | { readonly order: "use-nodes"; readonly nodes: NodeList; readonly removed: NodeList }
+  | {
+      readonly order: "use-nodes";
+      readonly nodes: NodeList;
+      readonly removed: NodeList;
+      readonly contacts: readonly Contact[];
+    }
   /** Rewrites these entries in the configuration file; those that `nodes` lacks are deleted. */
   | { readonly order: "write-nodes"; readonly entries: readonly NodeId[]; readonly nodes: NodeList }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }

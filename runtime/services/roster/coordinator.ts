@@ -3,7 +3,7 @@
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
+import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
   type KeyChange,
@@ -14,9 +14,18 @@ import {
 } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { DOWN } from "../controller/status/node-states.ts";
-import { type NodeFiles, type Refusal, ROSTER_FEATURE_LEVEL, type RosterCommand } from "./contract.ts";
+import { followRoutes, formatPending, requestAddresses } from "./address-changes.ts";
+import { isUnstarted } from "./admission.ts";
+import {
+  LIVE_CHANGE_FEATURE_LEVEL,
+  type NodeFiles,
+  type Refusal,
+  ROSTER_FEATURE_LEVEL,
+  type RosterCommand,
+} from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeNode } from "./node-changes.ts";
+import { replaceNode } from "./replacement.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
 export interface DecisionInput extends BugInjection {
@@ -59,6 +68,8 @@ export function automaticChange(situation: DecisionInput): Decision | undefined 
   const next = followFiles(roster, facts);
   if (next.version !== roster.version) return { edits: [rosterEdit(next)], why: describeFollowing(roster, next) };
   if (next !== roster) return { edits: [rosterEdit(next)], why: "the cluster keeps its own records", isRoutine: true };
+  const moved = followRoutes(roster, files);
+  if (moved !== roster) return addressDecision(roster, moved);
   const { change } = keys;
   if (!isUnderWay(change)) return undefined;
   const phase = nextPhase(change, roster, files, isKeyOverdue);
@@ -67,19 +78,30 @@ export function automaticChange(situation: DecisionInput): Decision | undefined 
 
 export function commandedChange(command: RosterCommand, situation: DecisionInput): Decision | Refusal {
   const { roster, keys, facts } = situation;
-  const older = olderMembers(situation);
+  const older = olderMembers(situation, levelFor(command));
   if (roster === undefined || older.length > 0) return olderRelease(older);
+  if ("invitation" in command && command.command !== "invite" && command.invitation !== keys.invitation)
+    return {
+      refused: "This token was ended by a newer invitation or a new key. Make a new one: systole cluster invite.",
+    };
   switch (command.command) {
     case "add":
       return add(command, roster, situation);
     case "remove": {
-      const isUnstarted = roster.nodes.some(({ id, name }) => name === command.node && roster.unstarted.includes(id));
-      const refusal = refuseListChange(`remove ${command.node}`, !isUnstarted, situation);
+      const refusal = refuseListChange(situation) ?? refuseEndOfPair(command.node, roster, situation);
       const next = refusal ?? removeNode(roster, command.node, facts);
       if ("refused" in next) return next;
       const stays = next.nodes.some(({ name }) => name === command.node);
       const why = `${command.node} ${stays ? "gives up its vote" : "is taken out of the cluster"}`;
       return rosterDecision(next, why, situation);
+    }
+    case "address":
+      return address(command, roster, situation);
+    case "replace": {
+      const refusal = isUnderWay(keys.change) ? keyChangeUnderWay(keys.change) : refuseListChange(situation);
+      const next = refusal ?? replaceNode(roster, command, facts);
+      const what = command.links === undefined ? "waits for a new machine" : "has a new machine";
+      return "refused" in next ? next : rosterDecision(next, `${command.node} ${what}`, situation);
     }
     case "invite":
       return {
@@ -101,6 +123,11 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
   }
 }
 
+/** The feature level that all members need for a command. */
+export function levelFor({ command }: RosterCommand): number {
+  return command === "address" || command === "replace" ? LIVE_CHANGE_FEATURE_LEVEL : ROSTER_FEATURE_LEVEL;
+}
+
 export function olderRelease(names: readonly string[]): Refusal {
   const what = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"} an earlier release`;
   return { refused: `${what}, which cannot take part in this change. Upgrade all nodes first.` };
@@ -113,14 +140,13 @@ function add(
 ): Decision | Refusal {
   const { keys, facts } = situation;
   const { name } = command.node;
-  if (command.invitation !== undefined && command.invitation !== keys.invitation)
-    return {
-      refused: "This token was ended by a newer invitation or a new key. Make a new one: systole cluster invite.",
-    };
   // An absent node could not talk to a new one that has only the new key.
   if (isUnderWay(keys.change)) return keyChangeUnderWay(keys.change);
   const present = roster.nodes.find((node) => node.name === name);
-  const refusal = present ? undefined : refuseListChange(`add ${name}`, roster.nodes.length >= 2, situation);
+  const refusal = present ? undefined : refuseListChange(situation);
+  const older =
+    situation.twoNode && !present && roster.nodes.length >= 2 ? olderMembers(situation, LIVE_CHANGE_FEATURE_LEVEL) : [];
+  if (older.length > 0) return olderRelease(older);
   const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
   const why = `${name} is added to the cluster`;
@@ -133,23 +159,43 @@ function add(
   return rosterDecision(next, why, situation);
 }
 
-/** `changesPair`: both nodes of a two_node cluster read that option at their start, so they cannot leave the mode together. */
-function refuseListChange(
-  what: string,
-  changesPair: boolean,
-  { twoNode, takesPeers }: DecisionInput,
-): Refusal | undefined {
-  if (!takesPeers) {
-    const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
-    return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
-  }
-  if (!twoNode || !changesPair) return undefined;
-  const how = `Run "systole maintenance on", so that services keep running. Take it out of both configuration files, restart the nodes one after the other, ${what}, and end the maintenance`;
-  return { refused: `This cluster has "quorum.twoNode", which is for exactly two nodes. ${how}.` };
+function address(
+  command: Extract<RosterCommand, { command: "address" }>,
+  roster: Roster,
+  situation: DecisionInput,
+): Decision | Refusal {
+  const next = refuseListChange(situation) ?? requestAddresses(roster, command, situation.files);
+  if ("refused" in next) return next;
+  if (next === roster) return { edits: [], why: formatPending(roster, situation.files) };
+  const changes = command.nodes.map((node) => `${node.name} is to have ${endpointsOf(node).join(" and ")}`);
+  return rosterDecision(next, changes.join(", "), situation);
 }
 
-function olderMembers({ view, nameOf }: DecisionInput): string[] {
-  return view.members.filter(({ featureLevel }) => featureLevel < ROSTER_FEATURE_LEVEL).map(({ id }) => nameOf(id));
+function addressDecision(before: Roster, next: Roster): Decision {
+  const edits = [rosterEdit(next)];
+  const moved = next.nodes.filter((node) => !isSameEntry(node, entryOf(before.nodes, node.id)));
+  if (moved.length === 0) return { edits, why: "old addresses are no longer used", isRoutine: true };
+  return { edits, why: moved.map((node) => `${node.name} has ${endpointsOf(node).join(" and ")} now`).join(", ") };
+}
+
+function refuseListChange({ takesPeers }: DecisionInput): Refusal | undefined {
+  if (takesPeers) return undefined;
+  const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
+  return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
+}
+
+/** Each of a pair can go on alone, so neither may decide that only its own vote counts. */
+function refuseEndOfPair(name: string, roster: Roster, { twoNode, facts }: DecisionInput): Refusal | undefined {
+  const node = roster.nodes.find((one) => one.name === name);
+  if (!twoNode || node === undefined || roster.nodes.length > 2 || isUnstarted(facts.cib, roster, node.id))
+    return undefined;
+  const how = `Run "systole maintenance on", so that services keep running. Take it out of both configuration files, restart the nodes one after the other, remove ${name}, and end the maintenance`;
+  const instead = `For a new machine in its place, run "systole member replace ${name}" instead`;
+  return { refused: `This cluster has "quorum.twoNode", which needs two nodes. ${how}. ${instead}.` };
+}
+
+function olderMembers({ view, nameOf }: DecisionInput, level = ROSTER_FEATURE_LEVEL): string[] {
+  return view.members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => nameOf(id));
 }
 
 function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision | Refusal {

@@ -5,6 +5,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
 import {
   caseTwinOf,
   collide,
@@ -17,7 +18,7 @@ import {
   type NodeList,
   votesOf,
 } from "../../model/node-list.ts";
-import { outdatedEntries, type Roster } from "../../model/records/roster.ts";
+import { linksIn, outdatedEntries, type Roster } from "../../model/records/roster.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
@@ -61,7 +62,8 @@ export function addNode(
       return { refused: `There is a node ${node.name} already, with another id or address.` };
     return commanded(withNodes(roster, mergeLists([added], roster.nodes), facts.cib), added.id);
   }
-  const other = roster.nodes.find((one) => collide(one, added));
+  const moved = roster.nodes.map((one) => ({ ...one, links: linksIn(roster.pendingLinks, one.id) ?? one.links }));
+  const other = [...roster.nodes, ...moved].find((one) => collide(one, added));
   if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
   const twin = caseTwinOf([...roster.nodes, ...listedNames(facts.cib)], added);
   if (twin !== undefined)
@@ -89,7 +91,7 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
   if (obstacle !== undefined) return { refused: obstacle };
   if (committedArbiter(cib) !== undefined && isNeeded(node.id, roster, facts)) {
     const why = `Without ${name} the others have quorum only by the arbiter, and then votes cannot change`;
-    const how = `Start ${name}, run this command, and then stop it. If it is lost for good, set up another machine as ${name}`;
+    const how = `Start ${name}, run this command, and then stop it. If it is lost for good, run "systole member replace ${name}"`;
     return { refused: `${why}. ${how}.` };
   }
   const nodes = roster.nodes.filter((one) => one !== node);
@@ -143,6 +145,7 @@ function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): Nod
 
 function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
   const has = (id: NodeId) => entryOf(nodes, id) !== undefined;
+  const stays = ({ node }: { readonly node: NodeId }) => has(node);
   const added = nodes.filter((node) => entryOf(roster.nodes, node.id) === undefined);
   // A renumbered node is not removed.
   const gone = roster.nodes.filter(({ id, name }) => !has(id) && !nodes.some((node) => node.name === name));
@@ -154,12 +157,17 @@ function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
     lastId: Math.max(roster.lastId, ...nodes.map(({ id }) => id)),
     removed: [...roster.removed.filter(({ id }) => !has(id)), ...gone].slice(-MAX_REMOVED),
     unstarted: [...roster.unstarted.filter(has), ...unused],
-    outdated: roster.outdated.filter(({ node }) => has(node)),
+    outdated: roster.outdated.filter(stays),
+    ...given({
+      pendingLinks: roster.pendingLinks?.filter(stays),
+      formerLinks: roster.formerLinks?.filter(stays),
+      replaced: roster.replaced?.filter(stays),
+    }),
   };
 }
 
 /** Marks an entry as outdated in all files. A node that has not started yet gets a fresh file. */
-function commanded(roster: Roster, entry: NodeId): Roster {
+export function commanded(roster: Roster, entry: NodeId): Roster {
   const outdated = roster.nodes
     .filter(({ id }) => id !== entry || !roster.unstarted.includes(id))
     .map(({ id }) => {
@@ -176,7 +184,7 @@ function runsNothing(roster: Roster, node: NodeEntry, cib: Element): boolean {
   return entryOf(roster.removed, node.id) !== undefined || !(isListed(cib, node) || voterIds(cib).includes(node.id));
 }
 
-function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
+export function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
   const state = nodeState(cib, `${id}`);
   if (state === undefined || !isDown(state)) {
     const what = state === undefined ? "has not been seen since the cluster started" : "is lost";

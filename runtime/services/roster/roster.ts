@@ -9,11 +9,13 @@ import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
-import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts";
+import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import {
   type Announcement,
+  type Contact,
+  LIVE_CHANGE_FEATURE_LEVEL,
   type NodeFiles,
   ROSTER_FEATURE_LEVEL,
   type RosterHostEffect,
@@ -21,11 +23,12 @@ import {
   type RosterMessage,
   type RosterOrder,
   type RosterRequest,
+  type Route,
 } from "./contract.ts";
 import { automaticChange, commandedChange, type Decision, type DecisionInput } from "./coordinator.ts";
 import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
 import { isRetired } from "./node-changes.ts";
-import { entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
+import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
 
 /** Interval for announcements, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
@@ -65,6 +68,13 @@ export type RosterEffect =
 type PendingCommand = Extract<RosterInput, { type: "request" }>;
 type HostState = Extract<RosterHostInput, { report: "files" }>;
 
+interface UsedNodes {
+  readonly sources: ListSources;
+  readonly nodes: NodeList;
+  readonly removed: NodeList;
+  readonly contacts: readonly Contact[];
+}
+
 interface PendingChange {
   readonly request: ChangeRequest;
   readonly view: View | undefined;
@@ -83,11 +93,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #committed: Roster | undefined;
   #announced: Announcement | undefined;
   /** The last `use-nodes` order, and its inputs. */
-  #used: { readonly sources: ListSources; readonly nodes: NodeList; readonly removed: NodeList } | undefined;
+  #used: UsedNodes | undefined;
   /** An order for the files is pending. */
   #isWriting = false;
   #writeRetryMs: number | undefined;
-  #reportedIn: { readonly view: View; readonly files: NodeFiles } | undefined;
+  #routes: Route[] = [];
+  #reportedIn: { readonly view: View; readonly files: NodeFiles; readonly routes: Route[] } | undefined;
   #announceMs: number | undefined;
 
   // Coordinator state, from here on.
@@ -168,13 +179,15 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       if (problem !== undefined) this.#writeRetryMs = this.#nowMs + RETRY_MS;
       this.#isWriting = false;
       this.#host = input;
+    } else if (input.report === "routes") {
+      this.#routes = input.routes;
     } else if (input.report === "removed-node-runs") {
       this.#notifyRemoved(input.node);
     } else if (this.#isPrimary) {
       // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
       if (input.version === undefined || !this.#mayBeAddedSince(input.version))
-        this.#selfTerminate(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
+        this.#selfTerminate(`${this.#nameOf(input.by)} says that this node was removed from the cluster, or replaced`);
     } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
       this.#announced = input.announcement;
     }
@@ -183,7 +196,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   /** Also without quorum: the removed node may hold the voters that this node needs in a view of its own. */
   #notifyRemoved(node: NodeId): void {
     const roster = this.#roster;
-    if (roster === undefined || entryOf(this.#used?.removed ?? [], node) === undefined) return;
+    if (roster === undefined || !(entryOf(this.#used?.removed ?? [], node) ?? replacementOf(roster, node))) return;
     this.#order({ order: "notify-removed", node, ...(this.#isPrimary ? {} : { version: roster.version }) });
   }
 
@@ -226,9 +239,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (used !== undefined && keys.every((key) => used.sources[key] === sources[key])) return;
     const nodes = ownNodes(sources);
     const removed = notifiedNodes(sources, nodes);
-    this.#used = { sources, nodes, removed };
+    const contacts = sources.takesPeers ? contactsOf(sources.roster, sources.self, nodes) : [];
+    this.#used = { sources, nodes, removed, contacts };
     const hasSameNodes = isSameList(nodes, used?.nodes ?? sources.file);
-    if (!hasSameNodes || !isSameList(removed, used?.removed ?? [])) this.#order({ order: "use-nodes", nodes, removed });
+    const hasSameContacts = JSON.stringify(contacts) === JSON.stringify(used?.contacts ?? []);
+    if (!hasSameNodes || !hasSameContacts || !isSameList(removed, used?.removed ?? []))
+      this.#order({ order: "use-nodes", nodes, removed, contacts });
 
     // A member of a primary view has taken part in the change.
     if (hasSameNodes || this.#isPrimary) return;
@@ -245,11 +261,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const quorumState = this.#quorumState;
     if (quorumState?.established !== true) return;
     const { view, coordinator } = quorumState;
-    if (this.#reportedIn?.view === view && this.#reportedIn.files === files) return;
-    this.#reportedIn = { view, files };
+    const [last, routes] = [this.#reportedIn, this.#routes];
+    if (last?.view === view && last.files === files && last.routes === routes) return;
+    this.#reportedIn = { view, files, routes };
     const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
+    const report = routes.length > 0 && level >= LIVE_CHANGE_FEATURE_LEVEL ? { ...files, routes } : files;
     if (level >= ROSTER_FEATURE_LEVEL)
-      this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files } });
+      this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 
   /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */

@@ -1,7 +1,7 @@
 // Changes of the list of nodes, by command and by editing the files, and of the cluster key.
 
-import { mergeLists } from "../../../runtime/model/node-list.ts";
-import { isUnderWay, keyStateOf } from "../../../runtime/model/records/roster.ts";
+import { entryOf, isSameLinks, mergeLists, transportAddress } from "../../../runtime/model/node-list.ts";
+import { isUnderWay, keyStateOf, linksIn, replacementOf } from "../../../runtime/model/records/roster.ts";
 import { committedVoters } from "../../../runtime/services/controller/voters.ts";
 import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -24,6 +24,7 @@ function wipedComputer(world: World): Computer | undefined {
   const node = world.nodes.find((one) => !world.members.includes(one) && voters?.has(one.id) === false);
   if (node === undefined || world.members.length > world.dials.nodes) return undefined;
   node.wipe();
+  node.settings.addresses.generation = 0;
   world.observe({ seen: "listed", node, isListed: true });
   return node;
 }
@@ -39,7 +40,11 @@ export function installNewMembers(world: World): void {
   const { roster, members } = world;
   const key = members.find(isPrimary)?.settings.key;
   if (roster === undefined || key === undefined) return;
-  for (const node of members.filter(({ settings, isRetired }) => settings.file === undefined && !isRetired)) {
+  for (const node of members.filter(({ isRetired }) => !isRetired)) {
+    const generation = replacementOf(roster, node.id)?.generation ?? 0;
+    if (node.settings.addresses.generation < generation) node.wipe();
+    if (node.settings.file !== undefined) continue;
+    node.settings.addresses.generation = generation;
     node.settings.install(roster.nodes, key);
     node.switchPower("on", "by an operator, as a new node");
     node.resume();
@@ -106,6 +111,63 @@ export function* removeMember(world: World, random: Random): Script {
   yield random.exponential(5_000);
   yield* startNodes(world, random, isRemoved && random.chance(0.7) ? away : [...away, node]);
   return isRemoved;
+}
+
+/** A running node gets a second address, a stopped one boots with a new one, or the address is mistyped and then withdrawn. */
+export function* changeAddress(world: World, random: Random): Script {
+  const node = random.pick(world.members);
+  const { id, name, settings } = node;
+  const linksNow = () => entryOf(world.roster?.nodes ?? [], id)?.links ?? [];
+  const before = linksNow();
+  if (settings.file === undefined || before.length === 0 || linksIn(world.roster?.pendingLinks, id)) return false;
+  const links = [{ address: `198.51.${random.uint32() % 256}.${id}`, port: 7400 }];
+  const change = (to: typeof links) => command(world, random, { command: "address", nodes: [{ name, links: to }] });
+  const addresses = links.map(transportAddress);
+
+  const variant = random.pick(["running", "running", "stopped", "mistyped"]);
+  if (variant === "running") settings.addresses.onMachine = [...settings.addresses.onMachine, ...addresses];
+  if (variant === "stopped") yield* stopNode(world, node);
+  const isAccepted = yield* change(links);
+  if (variant === "stopped" && isAccepted && node.life === undefined) settings.addresses.onMachine = addresses;
+  node.resume();
+  if (variant === "mistyped") {
+    yield random.exponential(5_000);
+    yield* change(before);
+    return false;
+  }
+
+  const isDone = () => isSameLinks(linksNow(), links) && linksIn(world.roster?.formerLinks, id) === undefined;
+  if (!(yield* until(world, isDone))) return false;
+  settings.addresses.onMachine = addresses;
+  return true;
+}
+
+/** A machine dies. Sometimes it is repaired, and starts with its old files, before the new one is set up. */
+export function* replaceMember(world: World, random: Random): Script {
+  const node = random.pick(world.members);
+  const { file } = node.settings;
+  if (file === undefined || !world.members.every(isPrimary)) return false;
+  node.settings.file = undefined;
+  node.switchPower("off", "for good");
+
+  let isReplaced = false;
+  for (let tries = 0; tries < 10 && !isReplaced; tries += 1) {
+    yield 3_000;
+    isReplaced = yield* command(world, random, { command: "replace", node: node.name });
+  }
+
+  node.settings.file = file;
+  if (!isReplaced || random.chance(0.5)) {
+    node.switchPower("on", "after its repair");
+    node.resume();
+    for (let second = 0; second < 10; second += 1) {
+      yield 1_000;
+      if (isReplaced && isPrimary(node)) world.violation("twin", `the old ${node.name} has joined`);
+    }
+  }
+  yield* until(world, () => world.members.some(isPrimary));
+  installNewMembers(world);
+  return isReplaced && (yield* until(world, () => isPrimary(node)));
 }
 
 /** The only way with a cluster engine: the files of all nodes are edited, and the nodes restart one after the other. */

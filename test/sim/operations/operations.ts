@@ -15,12 +15,14 @@ import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from
 import {
   addMember,
   addMemberAgain,
+  changeAddress,
   changeKey,
   confirmRetired,
   copyKeyAgain,
   editMembers,
   installNewMembers,
   removeMember,
+  replaceMember,
 } from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
@@ -40,6 +42,8 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "member-add-again": addMemberAgain,
   "member-remove": removeMember,
   "member-edit": editMembers,
+  "member-address": changeAddress,
+  "member-replace": replaceMember,
   "key-change": changeKey,
   ticket: grantAndRevoke,
   "count-attribute": countAttribute,
@@ -51,7 +55,14 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
 };
 
 /** One operator looks after the files of the nodes, so these never overlap. */
-const ON_FILES: readonly OperationKind[] = ["member-add", "member-remove", "member-edit", "restore"];
+const ON_FILES: readonly OperationKind[] = [
+  "member-add",
+  "member-remove",
+  "member-edit",
+  "member-address",
+  "member-replace",
+  "restore",
+];
 /** After the end, operators check at this interval for pending work on the files. */
 const FOLLOW_UP_MS = 4_000;
 

@@ -350,6 +350,8 @@ export class FakeNode {
       "secret-list": () => ({ secrets: [], hasQuorum: true }),
       "member-list": () => ({ nodes: [] }),
       "member-add": () => ({ id: 4, nodes: [], absent: [] }),
+      "member-address": () => ({ nodes: [], absent: [], pending: [], awaited: [] }),
+      "member-replace": () => ({ token: "", untilEpochMs: 0 }),
       "member-remove": () => ({ nodes: [], absent: [] }),
       "key-change": () => ({ fingerprint: "", nodes: [] }),
       shutdown: () => {

@@ -6,14 +6,13 @@ import { initCluster, joinCluster, type MachineOptions } from "../../../client/c
 import { invite } from "../../../client/members.ts";
 import { readText } from "../../../compat/text.ts";
 import { TWO_NODE_REMEDY, twoNodesProblems } from "../../../model/two-nodes.ts";
-import { parseMilliseconds } from "../../../model/values/duration.ts";
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
-import { readAddress } from "../member/handlers.ts";
+import { formatToken, readAddress, readValidity } from "../member/handlers.ts";
 import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 
 interface MachineFlags {
@@ -57,17 +56,9 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
 }
 
 export async function runInvite(io: CliIo, options: SessionOptions & { readonly for: string }): Promise<void> {
-  const forMs = parseMilliseconds(options.for);
-  if (forMs === undefined || forMs <= 0)
-    throw new SystoleError("usage", `"${options.for}" is not a duration. Write one such as 10min or 2h.`);
+  const forMs = readValidity(options.for);
   const done = await withClient(io, options, (session) => invite(session, forMs));
-  const until = new Date(done.untilEpochMs).toISOString().replace("T", " ").slice(0, 16);
-  printResult(
-    io,
-    options,
-    done,
-    `Run this on each new machine, until ${until} UTC:\n  systole cluster join ${done.token}`,
-  );
+  printResult(io, options, done, formatToken("each new machine", done));
 }
 
 function machineOptions({ node, address = [], dir }: MachineFlags, settings: readonly Setting[]): MachineOptions {
@@ -90,6 +81,8 @@ function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
 function twoNodeNotes(config: NodeConfig): string[] {
   if (twoNodesProblems(config).length > 0)
     return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`];
+  if (config.quorum.twoNode && config.nodes.length > 2)
+    return [`Failover needs a fence device for ${config.self.name}, too. "systole status" says if it has none.`];
   return config.quorum.twoNode ? ["Failover between two nodes needs a fence device: systole fence-device create"] : [];
 }
 

@@ -1,8 +1,16 @@
 // Arguments and output of `systole member` and `systole key change`.
 
 import { isIP } from "node:net";
-import { addMember, listMembers, removeMember, rotateKey } from "../../../client/members.ts";
+import {
+  addMember,
+  changeAddresses,
+  listMembers,
+  removeMember,
+  replaceMember,
+  rotateKey,
+} from "../../../client/members.ts";
 import { given } from "../../../kernel/objects.ts";
+import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
@@ -11,6 +19,15 @@ import { printResult, type SessionOptions, withClient } from "../../session.ts";
 export interface AddFlags extends SessionOptions {
   readonly address: readonly string[];
   readonly votes?: string;
+}
+
+export interface AddressFlags extends SessionOptions {
+  readonly file?: string;
+}
+
+export interface ReplaceFlags extends SessionOptions {
+  readonly for: string;
+  readonly acceptLoss?: true;
 }
 
 /** Accepts `192.0.2.4`, `192.0.2.4:7405`, `2001:db8::4` and `[2001:db8::4]:7405`. */
@@ -53,6 +70,70 @@ export async function runAdd(io: CliIo, options: AddFlags, name: string): Promis
   const done = await withClient(io, options, (session) => addMember(session, node));
   const next = `${name} belongs to the cluster now, with the id ${done.id}. Start it with the same configuration file, except for "node", and the same key.`;
   printResult(io, options, done, next, absentLines(done.absent));
+}
+
+/** A word after an address starts the next node, unless it looks like an address or is the last. */
+function readAddressChanges(node: string, words: readonly string[]) {
+  const links: ReturnType<typeof readAddress>[] = [];
+  const changes = [{ name: node, links }];
+  for (const [index, word] of words.entries()) {
+    const current = changes.at(-1)?.links ?? links;
+    const isName = current.length > 0 && index < words.length - 1 && !/:|^\d+\.[\d.]+$/.test(word);
+    if (isName) changes.push({ name: word, links: [] });
+    else current.push(readAddress(word));
+  }
+  return changes;
+}
+
+export async function runAddress(
+  io: CliIo,
+  options: AddressFlags,
+  node: string,
+  words: readonly string[],
+): Promise<void> {
+  const changes = readAddressChanges(node, words);
+  const { file } = options;
+  if (file !== undefined) {
+    (await import("../../../node/config/addresses.ts")).writeAddresses(file, changes);
+    const next = "Do the same on every node. One that waits for its address goes on by itself; restart any other.";
+    return printResult(io, options, { file }, `${file} is written. ${next}`);
+  }
+
+  const done = await withClient(io, options, (session) => changeAddresses(session, changes));
+  const lines = changes.map(({ name, links }) => {
+    const addresses = links.map(({ address }) => address).join(" and ");
+    if (!done.pending.includes(name)) return `${name} has ${addresses} now, and needs no other address.`;
+    return `${name} changes to ${addresses} when ${done.awaited.join(", ")} is online and the nodes reach each other there. Until then both addresses are in use.`;
+  });
+  printResult(
+    io,
+    options,
+    done,
+    lines.join("\n"),
+    absentLines(done.absent.filter((one) => !done.awaited.includes(one))),
+  );
+}
+
+export function readValidity(written: string): number {
+  const forMs = parseMilliseconds(written);
+  if (forMs !== undefined && forMs > 0) return forMs;
+  throw new SystoleError("usage", `"${written}" is not a duration. Write one such as 10min or 2h.`);
+}
+
+export function formatToken(where: string, { token, untilEpochMs }: { token: string; untilEpochMs: number }): string {
+  const until = new Date(untilEpochMs).toISOString().replace("T", " ").slice(0, 16);
+  return `Run this on ${where}, until ${until} UTC:\n  systole cluster join ${token}`;
+}
+
+export async function runReplace(io: CliIo, options: ReplaceFlags, node: string): Promise<void> {
+  const forMs = readValidity(options.for);
+  const done = await withClient(io, options, (session) =>
+    replaceMember(session, node, { forMs, acceptsLoss: options.acceptLoss === true }),
+  );
+  printResult(io, options, done, formatToken("the new machine", done), [
+    `The old machine of ${node} cannot join any more. It still has the key and the secrets: wipe it, or run "systole key change" later.`,
+    `Make sure that the fence device of ${node} reaches the new machine: same outlet or BMC address, or change the device.`,
+  ]);
 }
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {

@@ -266,7 +266,9 @@ describe("options that can lose changes", () => {
   });
 
   it("impossible numbers are refused", () => {
-    assert.match(refuseImpossible(config(3, { twoNode: true })) ?? "", /two_node is for exactly two nodes/);
+    assert.equal(refuseImpossible(config(3, { twoNode: true })), undefined, "a pair that has grown");
+    const heavy = config(2).nodes.map((node) => ({ ...node, votes: node.id }));
+    assert.match(refuseImpossible(config(2, { twoNode: true, nodes: heavy })) ?? "", /two_node/);
     assert.equal(refuseImpossible(config(1, { twoNode: true })), undefined, "before the second node has joined");
     assert.match(
       refuseImpossible(config(1, { twoNode: true, expectedVotes: 2, autoTieBreaker: true })) ?? "",

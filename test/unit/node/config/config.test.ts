@@ -144,7 +144,7 @@ test("contradictions are refused", () => {
     "config-invalid",
     /one lost datagram would look like a node failure/,
   );
-  refused({ ...good(), quorum: { twoNode: true } }, "config-invalid", /two_node/);
+  refused({ ...good(), quorum: { twoNode: true, expectedVotes: 4 } }, "config-invalid", /two_node/);
 });
 
 test("two transports are refused with the reason", () => {

@@ -1,0 +1,63 @@
+// Finds the new address of a node that cannot bind its configured one. The others send their heartbeats to the address that the cluster has for it, so the
+// node only listens, on the addresses that its machine has.
+
+import { createSocket, type Socket } from "node:dgram";
+import { isIPv6 } from "node:net";
+import { networkInterfaces } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Link, type Links, transportAddress } from "../../model/node-list.ts";
+import { DatagramCipher } from "./encryption.ts";
+import type { NetworkStart } from "./worker-protocol.ts";
+
+/** Listens for this time. Returns the node's links with the addresses at which a peer has reached it; undefined if none has. */
+export async function searchAddress(
+  start: NetworkStart,
+  links: Readonly<Links>,
+  forMs: number,
+): Promise<Links | undefined> {
+  const cipher = new DatagramCipher({ ...start, self: start.self.number, peers: start.peers.map((one) => one.number) });
+  const found = new Map<number, Link>();
+
+  const sockets = candidates(start, links).map((local) =>
+    listen(local, (bytes, from) => {
+      for (const { number, addresses, second } of start.peers) {
+        const link = links.findIndex((_, at) => addresses[at] === from || second?.[at] === from);
+        if (links[link]?.port === local.port && typeof cipher.decrypt(bytes, number) !== "string")
+          found.set(link, local);
+      }
+    }),
+  );
+  await sleep(forMs);
+  await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(resolve))));
+
+  return found.size === 0 ? undefined : links.map((link, at) => found.get(at) ?? link);
+}
+
+/** Not the addresses of other nodes, which may run on the same machine. */
+function candidates({ self, peers, transport }: NetworkStart, links: Readonly<Links>): Link[] {
+  if (transport.name !== "udp") return [];
+  const known = [self, ...peers].flatMap(({ addresses, second = [] }) => [...addresses, ...second]);
+  const ports = [...new Set(links.map(({ port }) => port))];
+  return Object.values(networkInterfaces())
+    .flatMap((entries) => entries ?? [])
+    .filter(({ internal, scopeid }) => !internal && !scopeid)
+    .flatMap(({ address }) => ports.map((port) => ({ address, port })))
+    .filter((link) => !known.includes(transportAddress(link)));
+}
+
+function listen({ address, port }: Link, receive: (bytes: Uint8Array, from: string) => void): Socket {
+  const socket = createSocket(isIPv6(address) ? "udp6" : "udp4", (bytes, from) =>
+    receive(bytes, transportAddress(from)),
+  );
+  // An address that cannot be bound is no candidate.
+  return socket.on("error", () => undefined).bind(port, address);
+}
+
+/** Whether this machine can bind the address. */
+export function hasAddress(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
+    socket.once("error", () => socket.close(() => resolve(false)));
+    socket.bind(0, address, () => socket.close(() => resolve(true)));
+  });
+}

@@ -1,0 +1,205 @@
+// Carries datagrams between all addresses of this node and of its peers. A transport knows one address for each node and link. While an address changes, a
+// peer's other addresses are further peers of the transport, and this node's second address is a second transport.
+
+import type { TransportPeer, TransportProvides } from "../../../sdk/mod.ts";
+import { assert } from "../../kernel/assert.ts";
+import { errorText } from "../../os/errors.ts";
+import type { OpenedTransport } from "../../plugin-host/contracts.ts";
+import type { Route } from "../../services/roster/contract.ts";
+import type { NetworkNode } from "./worker-protocol.ts";
+
+const REOPEN_INTERVAL_MS = 2_000;
+
+export interface RoutesDeps {
+  readonly open: (
+    self: TransportPeer,
+    peers: readonly TransportPeer[],
+    receive: (from: string, link: number, bytes: Uint8Array) => void,
+    signal: AbortSignal,
+  ) => Promise<OpenedTransport>;
+  readonly receive: (route: Route, link: number, bytes: Uint8Array) => void;
+  readonly warn: (text: string) => void;
+}
+
+/** One set of a peer's addresses. */
+interface Remote extends TransportPeer {
+  readonly node: number;
+  readonly isRetired: boolean;
+}
+
+/** One set of this node's addresses. */
+interface Local {
+  readonly addresses: readonly string[];
+  /** The links that its transport serves; undefined: all. */
+  readonly links: readonly number[] | undefined;
+  transport?: OpenedTransport;
+  /** One for each attempt to open it, so that a transport that has ended leaves no listener behind. */
+  ending?: AbortController;
+}
+
+function remotesOf({ number: node, id, addresses, second, retired }: NetworkNode): Remote[] {
+  // No node has a space in its name.
+  return [
+    { node, id, addresses, isRetired: false },
+    ...(second ? [{ node, id: `${id} (second address)`, addresses: second, isRetired: false }] : []),
+    ...(retired ? [{ node, id: `${id} (old machine)`, addresses: retired, isRetired: true }] : []),
+  ];
+}
+
+function localsOf({ addresses, second }: NetworkNode): Local[] {
+  const first = { addresses, links: undefined };
+  if (second === undefined) return [first];
+  return [first, { addresses: second, links: [...second.keys()].filter((link) => second[link] !== addresses[link]) }];
+}
+
+function isSameFamily(one = "", other = ""): boolean {
+  return one.startsWith("[") === other.startsWith("[");
+}
+
+export class Routes {
+  readonly #deps: RoutesDeps;
+  readonly #self: NetworkNode;
+  readonly #locals: readonly Local[];
+  readonly #remotes: ReadonlyMap<number, readonly Remote[]>;
+  #timer: NodeJS.Timeout | undefined;
+  #reopening: Promise<unknown> | undefined;
+  #isClosed = false;
+
+  constructor(deps: RoutesDeps, self: NetworkNode, peers: readonly NetworkNode[]) {
+    this.#deps = deps;
+    this.#self = self;
+    this.#locals = localsOf(self);
+    this.#remotes = new Map(peers.map((peer) => [peer.number, remotesOf(peer)]));
+  }
+
+  /** Rejects unless one set of addresses can be used. The other is used as soon as it can. */
+  async open(): Promise<this> {
+    const failures = await this.#openMissing();
+    if (failures.length === this.#locals.length) throw failures[0];
+
+    for (const failure of failures)
+      this.#deps.warn(`One of this node's addresses is not in use. ${errorText(failure)}`);
+    this.#reopenLater();
+    return this;
+  }
+
+  get provides(): TransportProvides {
+    const provides = this.#locals.find(({ transport }) => transport)?.transport?.provides;
+    assert(provides !== undefined, "the routes are open");
+    return provides;
+  }
+
+  get links(): number {
+    return this.#locals[0]?.transport?.connection.links ?? this.#self.addresses.length;
+  }
+
+  downLinks(): number[] {
+    const isUp = (link: number, { links, transport }: Local) => {
+      const index = links?.indexOf(link) ?? link;
+      return index >= 0 && transport !== undefined && transport.connection.downLinks?.().includes(index) !== true;
+    };
+    const all = Array.from({ length: this.links }, (_, link) => link);
+    return all.filter((link) => !this.#locals.some((local) => isUp(link, local)));
+  }
+
+  /** Sends one copy on each route. Each is encrypted anew, or the receiver would take it for a replay. */
+  send(node: number, link: number, encrypt: () => Uint8Array, includesRetired: boolean): void {
+    const remotes = this.#remotes.get(node) ?? [];
+    const isPlain = remotes.length === 1 && this.#locals.length === 1;
+    for (const { addresses, links, transport } of this.#locals) {
+      const index = links?.indexOf(link) ?? link;
+      if (index < 0 || transport === undefined) continue;
+
+      for (const remote of remotes) {
+        const to = remote.addresses[link];
+        const isRepeated = remotes.find((other) => other.addresses[link] === to) !== remote;
+        if (isRepeated || (remote.isRetired && !includesRetired)) continue;
+        if (isPlain || isSameFamily(addresses[link], to)) transport.connection.send(remote.id, index, encrypt());
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    await this.#reopening;
+    for (const { transport } of this.#locals) await transport?.connection.close();
+    this.abort();
+  }
+
+  /** Tells the transports that the node stops. */
+  abort(): void {
+    for (const { ending } of this.#locals) ending?.abort();
+  }
+
+  /** Returns the failures. */
+  async #openMissing(): Promise<unknown[]> {
+    const failures: unknown[] = [];
+    for (const local of this.#locals) {
+      if (local.transport !== undefined) continue;
+      local.ending = new AbortController();
+      try {
+        local.transport = await this.#openLocal(local, local.ending.signal);
+      } catch (error) {
+        local.ending.abort();
+        failures.push(error);
+      }
+    }
+    return failures;
+  }
+
+  #openLocal({ addresses, links }: Local, signal: AbortSignal): Promise<OpenedTransport> {
+    const remotes = new Map([...this.#remotes.values()].flat().map((remote) => [remote.id, remote]));
+    const served = ({ id, addresses: all }: TransportPeer) => ({
+      id,
+      addresses: all.filter((_, link) => links?.includes(link) ?? true),
+    });
+    const receive = (from: string, index: number, bytes: Uint8Array) => {
+      const [remote, link] = [remotes.get(from), links?.[index] ?? index];
+      if (remote === undefined) return;
+      const route = { node: remote.node, from: remote.addresses[link] ?? "", at: addresses[link] ?? "" };
+      this.#deps.receive(route, link, bytes);
+    };
+    return this.#deps.open(
+      served({ id: this.#self.id, addresses }),
+      [...remotes.values()].map(served),
+      receive,
+      signal,
+    );
+  }
+
+  #reopenLater(): void {
+    if (this.#isClosed || this.#locals.every(({ transport }) => transport)) return;
+    this.#timer = setTimeout(() => {
+      this.#reopening = this.#openMissing().then(() => this.#reopenLater());
+    }, REOPEN_INTERVAL_MS);
+  }
+}
+
+/** The routes on which authentic datagrams have arrived lately. */
+export class HeardRoutes {
+  readonly #withinMs: number;
+  readonly #report: (routes: Route[]) => void;
+  readonly #heard = new Map<string, { readonly route: Route; readonly atMs: number }>();
+
+  /** `report` is called on each change. */
+  constructor(withinMs: number, report: (routes: Route[]) => void) {
+    this.#withinMs = withinMs;
+    this.#report = report;
+  }
+
+  add(route: Route, nowMs: number): void {
+    const key = `${route.from} ${route.at}`;
+    const isNew = !this.#heard.has(key);
+    this.#heard.set(key, { route, atMs: nowMs });
+
+    const expired = [...this.#heard].filter(([, { atMs }]) => nowMs - atMs > this.#withinMs);
+    for (const [old] of expired) this.#heard.delete(old);
+    if (isNew || expired.length > 0) this.#report([...this.#heard.values()].map((one) => one.route));
+  }
+
+  clear(): void {
+    if (this.#heard.size > 0) this.#report([]);
+    this.#heard.clear();
+  }
+}

@@ -1,0 +1,36 @@
+// Changes of address, replaced machines, and a pair that grows and shrinks, under faults.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Dials, NO_FAULTS, NO_OPERATIONS, type OperationKind } from "./dials.ts";
+import { allLayers } from "./layers/all.ts";
+import { runSeed } from "./run.ts";
+import { PLAIN_SETUP, type Setup } from "./setups.ts";
+
+const SEEDS = Number(process.env["SYSTOLE_MEMBER_SEEDS"] ?? 1);
+const FAULTS = { ...NO_FAULTS, partition: 2, crash: 1, "crash-at-effect": 2, "power-loss": 1, "crash-all": 1 };
+
+async function simulate(quorum: Setup["quorum"], kinds: readonly OperationKind[]): Promise<void> {
+  const turn = ({ featureLevels: _, votesIntervalMs: __, ...dials }: Dials): Dials => ({
+    ...dials,
+    faultIntervalMs: 40_000,
+    faultWeights: FAULTS,
+    operationIntervalMs: 6_000,
+    operationWeights: { ...NO_OPERATIONS, ...Object.fromEntries(kinds.map((kind) => [kind, 1])) },
+  });
+  const completed = new Set<OperationKind>();
+
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const options = { seed, minutes: 2, layer: allLayers, small: true, ordinary: true, turn };
+    const { violations, operations } = await runSeed({ ...options, setup: { ...PLAIN_SETUP, quorum } });
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    for (const kind of kinds) if (operations[kind] > 0) completed.add(kind);
+  }
+  assert.deepEqual(completed, new Set(kinds));
+}
+
+for (const quorum of ["twoNode", "arbiter", "majority"] as const)
+  test(`addresses change and machines are replaced, with ${quorum}`, () =>
+    simulate(quorum, ["member-address", "member-replace"]));
+
+test("a pair grows and shrinks", () => simulate("twoNode", ["member-add", "member-remove"]));
