@@ -6,6 +6,7 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   attrd_updater: () => import("./programs/attrd_updater.ts"),
   cibadmin: () => import("./programs/cibadmin.ts"),
   "corosync-cfgtool": () => import("./programs/corosync-cfgtool.ts"),
+  "corosync-cmapctl": () => import("./programs/corosync-cmapctl.ts"),
   "corosync-quorumtool": () => import("./programs/corosync-quorumtool.ts"),
   crm_attribute: () => import("./programs/crm_attribute.ts"),
   crm_diff: () => import("./programs/crm_diff.ts"),
@@ -29,6 +30,7 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   "pacemaker-schedulerd": () => import("./programs/pacemaker-schedulerd.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
+  "systole-pcs": () => import("./programs/systole-pcs.ts"),
 };
 
 export async function loadTool(name: string): Promise<Tool> {

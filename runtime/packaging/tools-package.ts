@@ -10,6 +10,8 @@ const SETTINGS = `etc/default/${NAME}`;
 const SOURCES = join(import.meta.dirname, "pacemaker-tools");
 /** The release whose commands the tools follow. Packages depend on Pacemaker with a version. */
 const PROVIDED_VERSION = "2.1.5";
+/** Only run-pcs.py calls it. */
+const PCS_HELPER = "systole-pcs";
 
 /** A line of the file "programs". */
 function placeOf(name: string): string {
@@ -19,7 +21,7 @@ function placeOf(name: string): string {
 
 /** `dist`: the build whose tools are installed. */
 export function putTools(tree: string, dist: string): void {
-  const names = readdirSync(join(dist, "cluster-tools")).filter((name) => !name.includes("."));
+  const names = readdirSync(join(dist, "cluster-tools")).filter((name) => !name.includes(".") && name !== PCS_HELPER);
   const lines = [...names.sort().map(placeOf), "front-end /usr/sbin/pcs"];
   put(tree, `${HOME}/programs`, { text: `${lines.join("\n")}\n` });
   for (const script of ["dispatch", "links"]) put(tree, `${HOME}/${script}`, join(SOURCES, script), 0o755);

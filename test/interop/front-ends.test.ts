@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requires } from "../lab/requires.ts";
 import { Testbed } from "../lab/testbed.ts";
+import { ADMINISTRATION } from "../soak/front-ends/administration.ts";
 import { ANSIBLE, MONITORING } from "../soak/front-ends/automation.ts";
 import { play, prepareCluster } from "../soak/front-ends/judge.ts";
 import { SYSTOLE } from "../soak/front-ends/systole.ts";
@@ -21,7 +22,7 @@ const skip = requires("namespaces", {
 test("Debian's pcs, crmsh and ha_cluster_exporter work on a live cluster", { skip }, async (t) => {
   const lab = await Testbed.start(t, "systole");
   await prepareCluster(lab);
-  for (const chapter of [WALK_THROUGH, ANSIBLE, MONITORING, SYSTOLE])
+  for (const chapter of [WALK_THROUGH, ANSIBLE, MONITORING, SYSTOLE, ADMINISTRATION])
     for await (const { command, fault } of play(lab, chapter))
       assert.ok(fault === undefined, `${chapter.name}: ${command}\n${fault}`);
 });

@@ -39,6 +39,16 @@ test("stonith_admin and Corosync's tools on three nodes", async (t) => {
     await eventually(async () => (await on(other)("stonith_admin -H * -V")).out === "0 events found\n", "the cleanup");
   });
 
+  await t.test("corosync-cmapctl", async () => {
+    assert.equal(await output("corosync-cmapctl -g totem.token"), "totem.token (u32) = 3000\n");
+    assert.equal(await output("corosync-cmapctl -q -g runtime.votequorum.this_node_id"), `${here.id}\n`);
+    assert.equal((await output("corosync-cmapctl runtime.members")).match(/status \(str\) = joined$/gm)?.length, 3);
+    assert.match(await output("corosync-cmapctl -b"), /^nodelist.local_node_pos .*^totem.cluster_name /ms);
+    assert.match(await output("corosync-cmapctl -m stats"), /link0.connected \(u8\) = 1$/m);
+    for (const line of ["-g totem", "-g", "none", "-m other", "-s totem.token u32 1", "-d totem.token"])
+      assert.equal(await output(`corosync-cmapctl ${line}`, 1), "");
+  });
+
   await t.test("devices", async () => {
     await cluster.give(here, configuration(cluster));
     await cluster.runs(here, "app");
@@ -58,6 +68,7 @@ test("stonith_admin and Corosync's tools on three nodes", async (t) => {
     assert.match(await output(`stonith_admin -h ${id} -n`), /last fenced at/);
     await output(`stonith_admin --tolerance 1h --tag drbd --fence ${name}`);
     assert.match(await output("stonith_admin -H * -V"), /^turning off of n\d successful: .+\n1 event found\n$/);
+    assert.equal(await output(`corosync-cmapctl -q -g runtime.members.${id}.status`), "left\n");
     assert.match(await output("corosync-quorumtool -p"), /^Expected votes: +3\n.*\nTotal votes: +2$/m);
     assert.equal((await output("corosync-cfgtool -s")).match(new RegExp(` ${id}:\tdisconnected`, "g"))?.length, 2);
   });

@@ -18,7 +18,7 @@ function isMember({ standing }: StatusReport, { id }: Peer): boolean {
   return standing?.view.members.some((member) => member.id === id) === true;
 }
 
-function isConnected(report: StatusReport, peer: Peer, link: number): boolean {
+export function isConnected(report: StatusReport, peer: Peer, link: number): boolean {
   const { links, downLinks = [] } = report.transport;
   const isUp = peer.links[link]?.silenceMs !== undefined && !downLinks.includes(links[link] ?? "");
   return isUp && isMember(report, peer) && !isLinkLost(report, peer, link);

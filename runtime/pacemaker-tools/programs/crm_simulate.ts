@@ -16,7 +16,7 @@ import type { Options } from "../options.ts";
 import { type CommonOption, defineTool } from "../tool.ts";
 
 const OPTIONS = {
-  "live-check": { aliases: "L", help: "Read the running cluster (the default)" },
+  "live-check": { aliases: "L", help: "Read the running cluster, or what CIB_shadow or CIB_file names (the default)" },
   "xml-file": { aliases: "x", value: "FILE", help: "Read this file; - is the standard input" },
   "xml-pipe": { aliases: "p", help: "Read the standard input" },
   run: { aliases: "R", help: "Show the plan" },
@@ -82,8 +82,8 @@ async function readDocument(options: Given, context: ToolContext): Promise<Simul
   const { cibFile, readFile } = context.process();
   const sources = { "live-check": undefined, "xml-file": options.get("xml-file"), "xml-pipe": "-" };
   const source = sources[options.last("live-check", "xml-file", "xml-pipe") ?? "live-check"];
-  if (options.has("in-place") && (source ?? "-") === "-")
-    throw new ToolError("usage", "--in-place needs a file. Name it with --xml-file.");
+  if (options.has("in-place") && (source ?? cibFile ?? "-") === "-")
+    throw new ToolError("usage", "--in-place needs a file. Name it with --xml-file, CIB_file or CIB_shadow.");
   if (source === undefined) return { cib: await context.cib.read(), source: cibFile ?? "The CIB" };
   return { cib: parseDocument(await readFile(source), source), source };
 }

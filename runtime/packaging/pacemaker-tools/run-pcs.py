@@ -3,6 +3,8 @@
 # pcs reads the names of the cluster and its nodes from corosync.conf. Here it gets a file in memory, made from the running node. So the names are
 # always current, /etc/corosync stays as it is, and Corosync cannot start with the file.
 
+import atexit
+import difflib
 import getopt
 import json
 import os
@@ -10,6 +12,7 @@ import runpy
 import socket
 import subprocess
 import sys
+import tempfile
 
 from pcs import settings
 from pcs.cli.common import parse_args
@@ -18,6 +21,7 @@ from pcs.cli.common import parse_args
 TIMEOUT_S = 30
 
 SYSTEMCTL = "/usr/bin/systemctl"
+HELPER = "/usr/lib/systole/release/dist/cluster-tools/systole-pcs"
 
 # These are carried out if they concern only this node. For other nodes, pcs needs pcsd.
 ON_THIS_NODE = {
@@ -41,6 +45,9 @@ REPLACED = {
     "cluster node delete": "systole member remove",
     "cluster node remove": "systole member remove",
     "config restore": "systole cib apply",
+    "stonith sbd enable": "systole fence-device create watchdog watchdog",
+    "stonith sbd disable": "systole fence-device delete, and unset the property stonith-watchdog-timeout",
+    "stonith sbd config": "pcs stonith sbd status, and systole fencing",
 }
 
 # These change or distribute corosync.conf.
@@ -102,14 +109,14 @@ def pass_on_variables():
 
 
 def parse(arguments):
-    """The names of the options, and the other words."""
+    """The values of the options by name, and the other words."""
     # pcs gives --wait an optional value, which getopt cannot express.
     plain = ["--wait" if word.startswith("--wait=") else word for word in arguments]
     try:
         options, words = getopt.gnu_getopt(plain, parse_args.PCS_SHORT_OPTIONS, parse_args.PCS_LONG_OPTIONS)
-        return {name for name, _ in options}, words
+        return dict(options), words
     except getopt.GetoptError:
-        return {word for word in plain if word.startswith("-")}, parse_args.filter_out_options(plain)
+        return {word: "" for word in plain if word.startswith("-")}, parse_args.filter_out_options(plain)
 
 
 def keep_quorum():
@@ -125,7 +132,7 @@ def run_on_this_node(options, words, status):
     command = " ".join(words[:2])
     name = socket.gethostname() if status is None else status["node"]["name"]
     is_stop = command == "cluster stop"
-    if command not in ON_THIS_NODE or words[2:] not in ([], [name]) or options - ({"--force"} if is_stop else set()):
+    if command not in ON_THIS_NODE or words[2:] not in ([], [name]) or options.keys() - ({"--force"} if is_stop else set()):
         return
     if is_stop and status is not None and "--force" not in options:
         keep_quorum()
@@ -146,14 +153,64 @@ def refuse_unsupported(words, has_corosync):
             sys.exit(f'Error: "pcs {command}" needs Corosync, which Systole does not use here. See "systole member --help".')
 
 
+def run_helper(*arguments, file=None):
+    """Exits if it fails, with the code that pcs has for every error."""
+    variables = {name: value for name, value in os.environ.items() if name not in ("CIB_file", "CIB_shadow")}
+    if subprocess.run([HELPER, *arguments], env={**variables, **({"CIB_file": file} if file else {})}).returncode != 0:
+        sys.exit(1)
+
+
+def show_difference(original, old, new):
+    """pcs 0.11.5 compares the first checkpoint with itself, so each is shown by a process of its own."""
+    texts = []
+    for name in old, new:
+        command = [sys.executable, "-I", __file__, original, "config", "checkpoint", "view", name]
+        shown = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+        if shown.returncode != 0:
+            sys.exit(1)
+        texts.append(shown.stdout.splitlines())
+
+    old_title, new_title = ("live configuration" if name == "live" else f"checkpoint {name}" for name in (old, new))
+    print(f"Differences between {old_title} (-) and {new_title} (+):")
+    for line in difflib.ndiff(*texts):
+        print(line.rstrip())
+
+
+def answer_without_pcs(original, options, words):
+    """For these, pcs would ask pcsd or read Pacemaker's files."""
+    if words == ["stonith", "sbd", "status"] and options.keys() <= {"--full"}:
+        run_helper("--sbd-status", *options)
+    elif words == ["config", "checkpoint"] and not options:
+        run_helper("--list-checkpoints")
+    elif words[:-2] == ["config", "checkpoint", "diff"] and not options:
+        show_difference(original, *words[-2:])
+    elif words[:-1] == ["config", "checkpoint", "restore"] and options.keys() <= {"-f"}:
+        run_helper("--restore-checkpoint", words[-1], file=options.get("-f"))
+    else:
+        return
+    sys.exit(0)
+
+
+def provide_checkpoints(words):
+    """pcs reads the checkpoints from a private directory, which has only those that it shows, and only until it exits."""
+    directory = tempfile.TemporaryDirectory()
+    atexit.register(directory.cleanup)
+    settings.cib_dir = directory.name
+    if words[:1] in (["view"], ["diff"]):
+        run_helper("--save-checkpoints", directory.name, "--", *words[1:])
+
+
 def main():
     original, *arguments = sys.argv[1:]
     status = node_status()
     has_corosync = status is not None and status["transport"]["name"] == "corosync"
     options, words = parse(arguments)
-    if not options & {"-h", "--help", "--corosync_conf"}:
+    if not options.keys() & {"-h", "--help", "--corosync_conf"}:
         run_on_this_node(options, words, status)
         refuse_unsupported(words, has_corosync)
+        answer_without_pcs(original, options, words)
+        if words[:2] == ["config", "checkpoint"]:
+            provide_checkpoints(words[2:])
     if status is not None and not has_corosync:
         settings.corosync_conf_file = in_memory(corosync_conf(status))
         # "pcs config" fails without this directory.

@@ -3,6 +3,7 @@
 import { parseArgs } from "node:util";
 import { type Manager, Testbed } from "../../lab/testbed.ts";
 import { withScope } from "../../scope.ts";
+import { ADMINISTRATION } from "./administration.ts";
 import { ANSIBLE, MONITORING } from "./automation.ts";
 import type { Chapter } from "./checks.ts";
 import { CRMSH } from "./crmsh.ts";
@@ -11,7 +12,7 @@ import { PCS } from "./pcs.ts";
 import { SYSTOLE } from "./systole.ts";
 import { WALK_THROUGH } from "./walk-through.ts";
 
-const CHAPTERS = [PCS, CRMSH, ANSIBLE, MONITORING, WALK_THROUGH, SYSTOLE];
+const CHAPTERS = [PCS, CRMSH, ANSIBLE, MONITORING, WALK_THROUGH, SYSTOLE, ADMINISTRATION];
 const MANAGERS: readonly Manager[] = ["pacemaker", "systole"];
 
 /** The slowest effect is a failover after the lab's detection timeout of 10 s. */

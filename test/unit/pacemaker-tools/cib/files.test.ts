@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { closeSync, openSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parseXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
@@ -27,6 +28,20 @@ test("the node answers simple queries, and leaves XPath and changes to a process
     ["-Q -D --xpath //nvpair", "process"],
   ] as const)
     assert.equal(cibadmin("cibadmin", line.split(" ")).placement, placement, line);
+});
+
+test("crm_simulate --in-place writes to the shadow or file that the environment names, and needs one", async (t) => {
+  const file = temporaryFiles(t);
+  const [shadow, plain] = [file("shadow.trial", SAMPLE), file("cib.xml", SAMPLE)];
+  const simulate = async (env: Record<string, string>) =>
+    (await callTool("crm_simulate", ["--live-check", "--in-place", "--node-up", "n9"], { env })).code;
+  const hasNode = (path: string) => readFileSync(path, "utf8").includes('uname="n9"');
+
+  assert.equal(await simulate({ CIB_shadow: "trial", CIB_shadow_dir: dirname(shadow), CIB_file: plain }), 0);
+  assert.deepEqual([hasNode(shadow), hasNode(plain)], [true, false]);
+  assert.equal(await simulate({ CIB_file: plain }), 0);
+  assert.ok(hasNode(plain));
+  assert.equal(await simulate({}), 64);
 });
 
 test("whatever parses as a simple path selects what the XPath library selects", () => {

@@ -1,0 +1,66 @@
+// The checkpoints of pcs. Checkpoint N is the configuration after change N of the history, which the node redacts for read-only users.
+
+import { join } from "node:path";
+import { readDocument, readHistory } from "../../client/cib/history.ts";
+import { queryCib, type Session } from "../../client/session.ts";
+import { zonedText } from "../../compat/status/results.ts";
+import { formatXml } from "../../compat/xml.ts";
+import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
+import { configuredNodes, filterChildren } from "../../model/cib/sections.ts";
+import { carryOut } from "../cib/commands.ts";
+import { replace } from "../cib/operations.ts";
+import { updateSection, withClusterProperties, withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
+import { INDENTED } from "../cib/selection.ts";
+import type { ToolContext } from "../context.ts";
+import { ToolError } from "../exit-codes.ts";
+
+const TIME_ZONE = /(Z| [+-]\d\d:\d\d)$/;
+
+export async function listCheckpoints(context: ToolContext): Promise<void> {
+  const changes = await readHistory(await context.process().session());
+  if (changes.length === 0) context.printError("No checkpoints available\n");
+
+  for (const { number, epochMs } of changes)
+    context.print(`checkpoint ${number}: date ${zonedText(epochMs / 1000).replace(TIME_ZONE, "")}\n`);
+}
+
+/** pcs shows the files itself. */
+export async function saveCheckpoints(context: ToolContext, directory: string, names: readonly string[]) {
+  const { session, writeFile } = context.process();
+  for (const name of names) {
+    const checkpoint = await readCheckpoint(await session(), name);
+    writeFile(join(directory, `cib-${name}.raw`), formatXml(checkpoint, INDENTED));
+  }
+}
+
+/** A replacement like any other, so the cluster's records and what agents have written stay as they are. */
+export async function restoreCheckpoint(context: ToolContext, name: string): Promise<void> {
+  const checkpoint = await readCheckpoint(await context.process().session(), name);
+  const target = { scope: ["configuration"], select: undefined };
+
+  await carryOut(context, `pcs config checkpoint restore ${name}`, {
+    kind: "replace",
+    transform: (cib) => replace(cib, configurationOf(withoutRemovedNodes(checkpoint, cib)), target),
+    origin: { cib: checkpoint, isWhole: false, isPiped: false },
+    force: false,
+  });
+}
+
+/** As cibadmin would have shown it. */
+async function readCheckpoint(session: Session, name: string): Promise<Element> {
+  if (!/^(\d{1,15}|live)$/.test(name))
+    throw new ToolError("usage", `"${name}" is not the number of a checkpoint. "pcs config checkpoint" lists them.`);
+
+  const stored = name === "live" ? (await queryCib(session)).cib : await readDocument(session, Number(name));
+  const whole = withChildren(stored, [configurationOf(stored), element("status")]);
+  return withFrontEndDeviceTypes(withoutRecords(withClusterProperties(whole, session.hello.cluster)));
+}
+
+/** The cluster would take a removed member that is listed again for a lost one. */
+function withoutRemovedNodes(checkpoint: Element, present: Element): Element {
+  const ids = new Set(configuredNodes(present).map(({ attributes }) => attributes["id"]));
+  return updateSection(checkpoint, "nodes", (nodes) =>
+    filterChildren(nodes, ({ attributes }) => attributes["type"] === "remote" || ids.has(attributes["id"])),
+  );
+}
