@@ -75,6 +75,8 @@ test("defaults are filled in, paths are relative to the file, and nodes are sort
 test("two_node implies wait_for_all", () => {
   const two = { ...good(), nodes: good().nodes.slice(1), quorum: { twoNode: true } };
   assert.equal(parse(two).quorum.waitForAll, true);
+  assert.equal(parse(two).quorum.alwaysWaitsForAll, undefined);
+  assert.equal(parse({ ...two, quorum: { twoNode: true, waitForAll: true } }).quorum.alwaysWaitsForAll, true);
 });
 
 test("an unreadable file is reported", () => {
