@@ -23,6 +23,7 @@ import { rosterOf } from "./model/records/roster.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
+import { AddressAnnouncer } from "./node/address-announcer.ts";
 import { openRecorder } from "./node/availability/recorder.ts";
 import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
@@ -58,6 +59,7 @@ import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
+import { announceAddress } from "./os/neighbours.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
@@ -283,12 +285,17 @@ function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, ne
 }
 
 /** Returns a function that stops it. */
-function followCarriers({ self }: NodeConfig, host: NodeHost): () => void {
-  const carriers = new Carriers({ self, host, network: watchNetwork, timers: realTimers, moment: momentNow });
-  const stopListening = host.events.listen({ event: () => undefined, changed: () => carriers.changed() });
+function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
+  const deps = { self, host, timers: realTimers, moment: momentNow };
+  const warn = (text: string) => log.write("warn", text, { code: "not-announced" });
+  const followers = [
+    new Carriers({ ...deps, network: watchNetwork }),
+    new AddressAnnouncer({ ...deps, announce: announceAddress, warn }),
+  ];
+  const stops = followers.map((one) => host.events.listen({ event: () => undefined, changed: () => one.changed() }));
   return () => {
-    stopListening();
-    carriers.close();
+    for (const stop of stops) stop();
+    for (const one of followers) one.close();
   };
 }
 
@@ -452,7 +459,7 @@ async function assemble(
   host.start();
   closers.push(
     watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }),
-    followCarriers(config, host),
+    followVirtualIps(config, host, log),
   );
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
   log.write("info", formatStarted(config, start), { code: "started", ...here });

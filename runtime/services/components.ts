@@ -8,7 +8,6 @@ import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
-import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { Alerts } from "./alerts/alerts.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
@@ -65,7 +64,6 @@ export class Components {
       {
         ...config.kernel,
         self,
-        quorum: (cib) => ({ ...config.kernel.quorum(cib), unfenced: isUnfenced(cib) }),
         mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
         mergeStatus: (status, nodeStates, nowMs, recorded) =>
           this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),

@@ -11,6 +11,7 @@ import { configurationAt } from "../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
+import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
 import { isVacant, rosterOf } from "../model/records/roster.ts";
 import { excessParameters } from "../model/validate/parameter-count.ts";
@@ -35,7 +36,7 @@ import {
 export const EXPECTED_VOTES = "systole-expected-votes";
 
 /** The quorum settings from the node's configuration file. */
-export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter" | "pair" | "spared">;
+export type VoteSettings = Omit<QuorumConfig, "fencing" | "unfenced" | "arbiter" | "pair" | "spared">;
 
 /** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
@@ -47,7 +48,15 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
   const fencing = hasFencing(cib, moment);
   const voters = nodes.filter(({ votes }) => votes > 0);
   const spared = fencing && voters.length === 2 ? { spared: sparedNodes(cib, moment, voters) } : {};
-  return { ...settings, nodes, ...expected, fencing, ...votingRules, ...spared };
+  return {
+    ...settings,
+    nodes,
+    ...expected,
+    fencing,
+    ...(isUnfenced(cib) && { unfenced: true }),
+    ...votingRules,
+    ...spared,
+  };
 }
 
 /** Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later. */
@@ -194,6 +203,8 @@ function problemsOf(
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
   const lossy = refuseLossy(quorumUnder(next, settings, moment));
-  const wasLossy = refuseLossy(quorumUnder(previous, settings, moment)) !== undefined;
+  // Leaving the unfenced mode without a fence device only ends failover.
+  const unfenced = isUnfenced(previous) && isUnfenced(next);
+  const wasLossy = refuseLossy({ ...quorumUnder(previous, settings, moment), unfenced }) !== undefined;
   return lossy === undefined || wasLossy ? problems : [...problems, { code: "config-lossy", text: lossy }];
 }

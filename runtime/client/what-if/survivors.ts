@@ -110,7 +110,7 @@ function countVotes(
   const promised = { promisedPrimary: 1, promisedMembers: report.standing.view.members, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
   const vote = { register: config.arbiter ?? "", number: Number(isGranted), text: "" };
-  return evaluateView({ ...config, unfenced: isUnfenced(report.cib) }, view, states, vote);
+  return evaluateView(config, view, states, vote);
 }
 
 /** An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones. */

@@ -7,6 +7,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configSection, configuredNodes } from "../cib/sections.ts";
+import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { hasServices } from "../watchdog.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
 import { NOTES } from "./cluster-stop.ts";
@@ -26,6 +27,8 @@ export interface SafetyKind {
   readonly fromBackup?: true;
   /** Its absence is safe, so a change may drop it. */
   readonly mayVanish?: true;
+  /** It is the operator's setting: a configuration that has it sets it, and only one that lacks it leaves it alone. */
+  readonly mayBeSet?: true;
 }
 
 export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromBackup: true };
@@ -72,6 +75,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
     fromBackup: true,
     instead: "It is set while a two-node cluster grows or shrinks.",
   },
+  // A file that does not know of the mode must not end failover.
+  { of: "cluster", name: UNFENCED, fromBackup: true, mayBeSet: true },
   { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would name replicas as in sync that have fallen behind since.
@@ -176,8 +181,9 @@ export function keepSafetyState(
   mayChange: (record: SafetyRecord) => boolean = () => false,
 ): KeptState {
   const { from, to } = safetyChanges(running, wanted);
+  const isSet = ({ kind, key }: SafetyRecord) => kind.mayBeSet === true && to.some((one) => one.key === key);
   const isGuarded = (record: SafetyRecord) =>
-    !mayChange(record) && !(record.kind === PLUGIN_LOCK && isEmptyCluster(running));
+    !mayChange(record) && !isSet(record) && !(record.kind === PLUGIN_LOCK && isEmptyCluster(running));
   const unwanted = to.filter(isGuarded);
   const isDropped = (record: SafetyRecord) =>
     record.kind.mayVanish === true && !to.some((one) => one.key === record.key);
@@ -190,7 +196,7 @@ export function keepSafetyState(
 
 /** True if two configurations differ only in records that the cluster maintains. */
 export function differsOnlyInRecords(earlier: Element, now: Element): boolean {
-  const { cib } = keepSafetyState(earlier, now, ({ kind }) => kind === PLUGIN_LOCK);
+  const { cib } = keepSafetyState(earlier, now, ({ kind }) => kind === PLUGIN_LOCK || kind.mayBeSet === true);
   const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
   return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
 }

@@ -9,6 +9,7 @@ import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
+import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
@@ -226,6 +227,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       nowMs: this.#nowMs,
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: quorumState.primary,
+      runsServices: runsServices(quorumState),
       emit: (effect) => this.#effects.push(effect),
       report: (event) => this.#report(event),
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),

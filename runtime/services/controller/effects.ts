@@ -75,6 +75,8 @@ export interface ControllerContext {
   readonly nowMs: number;
   readonly epochMs: number;
   readonly primary: boolean;
+  /** Resources may start: the view is primary, or in the unfenced mode. */
+  readonly runsServices: boolean;
   emit(effect: ControllerEffect): void;
   report(event: UntimedEvent): void;
   /** For an event whose code contains the name of an operation, which the configuration chooses. */

@@ -10,6 +10,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
+import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
 
@@ -166,7 +167,7 @@ export function reconcileVoters(
   if (pair === undefined && votesBetween(committed, wanted.votes) === 0) return;
   const present = quorumState.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
-  const step = stepTowards(committed, next, pair, wanted.twoNode === true);
+  const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
   const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < PAIR_FEATURE_LEVEL);
   if (step.pair !== undefined && hasOlderMember) return;
   const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];

@@ -31,6 +31,7 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         .argument("<cluster>", "a name for the cluster")
         .option("--two-node", "for exactly two nodes: one continues alone after it has fenced the other")
         .option("--arbiter <url>", "the register of the arbiter that breaks a tie; instead of --two-node")
+        .option("--unfenced", "fail over without fencing, as keepalived does; only for stateless services")
         .option("--arbiter-token-file <file>", "the file with the arbiter's token")
         .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
         .option(

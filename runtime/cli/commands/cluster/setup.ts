@@ -3,9 +3,18 @@
 import { type LaunchedNode, type LaunchOptions, launchFirstNode, launchNode } from "../../../client/cluster/launch.ts";
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { initCluster, joinCluster, type MachineOptions } from "../../../client/cluster/setup.ts";
+import { setUnfenced } from "../../../client/cluster/unfenced.ts";
 import { invite } from "../../../client/members.ts";
+import { queryCib } from "../../../client/session.ts";
 import { readText } from "../../../compat/text.ts";
-import { TWO_NODE_REMEDY, twoNodesProblems } from "../../../model/two-nodes.ts";
+import { isUnfenced } from "../../../model/cib/unfenced-mode.ts";
+import {
+  failoverChoiceLines,
+  TWO_NODE_REMEDY,
+  twoNodesProblems,
+  UNFENCED_REMARK,
+  UNFENCED_REMEDY,
+} from "../../../model/two-nodes.ts";
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
@@ -13,7 +22,10 @@ import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";
-import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
+import { type ChoiceFlags, hasChosen, withChoice } from "./failover-choice.ts";
+import { clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
+
+const TWO_NODE_SETTING = `For the first two: ${TWO_NODE_REMEDY}`;
 
 interface MachineFlags {
   readonly json?: true;
@@ -24,22 +36,27 @@ interface MachineFlags {
   readonly set?: readonly string[];
 }
 
-export interface InitFlags extends MachineFlags, ClusterFlags {}
+export interface InitFlags extends MachineFlags, ChoiceFlags {}
 
 export interface JoinFlags extends MachineFlags {
   readonly tokenFile?: string;
 }
 
-export async function runInit(io: CliIo, options: InitFlags, cluster: string): Promise<void> {
+export async function runInit(io: CliIo, flags: InitFlags, cluster: string): Promise<void> {
+  const given = readSettings(flags.set);
+  const options = await withChoice(io, flags, given);
   const { arbiterTokenFile } = options;
   const arbiterToken = arbiterTokenFile === undefined ? undefined : await readTokenFile(io, arbiterTokenFile);
-  const settings = mergeSettings(clusterSettings(options, arbiterToken?.trim()), readSettings(options.set));
+  const settings = mergeSettings(clusterSettings(options, arbiterToken?.trim()), given);
   const config = await initCluster(cluster, machineOptions(options, settings));
   if (!options.start) return printWritten(io, options, config, []);
   const launched = await launchFirstNode(config, launchOptions(io));
+  if (options.unfenced) await withClient(io, config, (session) => setUnfenced(session, true).apply());
   const { token, untilEpochMs } = launched;
   const node = config.self.name;
   const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${formatLaunch(config, launched)}`];
+  if (options.unfenced) lines.push(UNFENCED_REMARK);
+  else if (!hasChosen(options, given)) lines.push(...failoverChoiceLines("running"), TWO_NODE_SETTING);
   const next = `Run this on ${config.quorum.twoNode ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
   printResult(io, options, { cluster, node, file: config.file, token, untilEpochMs }, next, lines);
 }
@@ -49,9 +66,14 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
   const { config, notes } = await joinCluster(token, machineOptions(options, readSettings(options.set)));
   if (!options.start) return printWritten(io, options, config, notes);
   const launched = await launchNode(config, launchOptions(io));
+  const { cib } = await withClient(io, config, queryCib);
   const { cluster, file, self } = config;
   const text = `${self.name} belongs to ${cluster} now, which has ${launched.members} nodes here.`;
-  const lines = [formatLaunch(config, launched), ...notes, ...twoNodeNotes(config)];
+  const lines = [
+    formatLaunch(config, launched),
+    ...notes,
+    ...(isUnfenced(cib) ? [UNFENCED_REMARK] : twoNodeNotes(config)),
+  ];
   printResult(io, options, { cluster, node: self.name, file, nodes: launched.members }, text, lines);
 }
 
@@ -80,7 +102,7 @@ function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
 
 function twoNodeNotes(config: NodeConfig): string[] {
   if (twoNodesProblems(config).length > 0)
-    return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`];
+    return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`, UNFENCED_REMEDY];
   if (config.quorum.twoNode && config.nodes.length > 2)
     return [`Failover needs a fence device for ${config.self.name}, too. "systole status" says if it has none.`];
   return config.quorum.twoNode ? ["Failover between two nodes needs a fence device: systole fence-device create"] : [];

@@ -5,7 +5,6 @@
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import type { Operation } from "../../messages.ts";
-import { mayActivate } from "../activation.ts";
 import { type ControllerContext, nodeNamed } from "../effects.ts";
 import { operationOf } from "./operations.ts";
 import { inheritedOperation, type PendingOperation, type PendingOperations } from "./pending-operations.ts";
@@ -52,7 +51,7 @@ export class Arrivals {
 
       const node = nodeNamed(context.config, operation.meta["migrate_target"]);
       const incarnation = node && context.incarnationOf(node.id);
-      if (node === undefined || incarnation === undefined || !mayActivate(context)) continue;
+      if (node === undefined || incarnation === undefined || !context.runsServices) continue;
 
       pending.add(inheritedOperation(operation, node.id, incarnation, context.nowMs));
       context.emit({ type: "send", to: node.id, message: { type: "operation", operation } });

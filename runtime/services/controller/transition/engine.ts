@@ -14,7 +14,6 @@ import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
-import { mayActivate } from "../activation.ts";
 import { type ControllerContext, configurationOf, nodeName, nodeNamed } from "../effects.ts";
 import { isConfigured } from "../maintenance/kept-services.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
@@ -204,9 +203,9 @@ export class TransitionEngine {
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && this.#fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
-    const isAllowed = mayActivate(context) || isBugInjected(context.config, "action-without-quorum");
+    const mayActivate = context.runsServices || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
-      if (!isAllowed || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
+      if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;
@@ -469,5 +468,5 @@ export class TransitionEngine {
 
 /** The other partition may be about to start the services that this one gives up. */
 function areStopsUrgent(context: ControllerContext): boolean {
-  return !mayActivate(context) && !keepsServicesWithoutQuorum(propertiesIn(configurationOf(context)));
+  return !context.runsServices && !keepsServicesWithoutQuorum(propertiesIn(configurationOf(context)));
 }
