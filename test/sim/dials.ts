@@ -165,7 +165,7 @@ const LONGEST_RIDE_THROUGH_MS = 1_500;
 
 /** The fewest nodes that can have a majority, or half of the votes and the tie-breaker. Where the votes change, one node may have two. */
 export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes: number): number {
-  if (isTwoNode(setup)) return 1;
+  if (isTwoNode(setup) || (setup.fencing === "none" && nodes === 2)) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
   if (setup.quorum === "majority") return Math.floor(nodes / 2) + 1 - one;
   if (setup.quorum === "quorumDevice") return fewestWithDevice(nodes, rings?.votes?.device ?? 0) - one;
@@ -175,7 +175,7 @@ export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes
 /** Small clusters most often. */
 function drawSize(random: Random, setup: Setup): number {
   if (isTwoNode(setup)) return 2;
-  const least = setup.quorum === "arbiter" ? 2 : 3;
+  const least = setup.quorum === "arbiter" || setup.fencing === "none" ? 2 : 3;
   const size = Math.min(16, least + Math.floor(random.exponential(setup.quorum === "majority" ? 3 : 2)));
   if (fitsSize(setup, size)) return size;
   return fitsSize(setup, size - 1) ? size - 1 : size + 1;
@@ -248,10 +248,11 @@ function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDi
   };
 }
 
-function drawProcesses(random: Random): Pick<Dials, "planAsideMs" | "featureLevels"> {
+/** The unfenced mode is refused while a member runs an older release. */
+function drawProcesses(random: Random, { fencing }: Setup): Pick<Dials, "planAsideMs" | "featureLevels"> {
   return {
     ...(random.chance(0.4) ? { planAsideMs: random.between(1, 300) } : {}),
-    ...(random.chance(0.2) ? { featureLevels: [random.pick([2, 3]), random.pick([2, 3])] } : {}),
+    ...(random.chance(0.2) && fencing !== "none" ? { featureLevels: [random.pick([2, 3]), random.pick([2, 3])] } : {}),
   };
 }
 
@@ -263,7 +264,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
   const operations = random.fork("operations");
   const hasVotes = size >= LEAST_FOR_VOTES && setup.quorum !== "autoTieBreaker";
   const devices = drawDevices(random.fork("devices"), setup, size);
-  const processes = drawProcesses(random.fork("processes"));
+  const processes = drawProcesses(random.fork("processes"), setup);
   return {
     setup,
     calm: false,

@@ -1,0 +1,149 @@
+// Tests which changes the unfenced mode admits, and what is said about two nodes with and without it.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { initialQuorumState } from "../../../runtime/kernel/cib/formation.ts";
+import type { QuorumState } from "../../../runtime/kernel/messages.ts";
+import { evaluateView } from "../../../runtime/kernel/quorum/unfenced.ts";
+import { lastWritten } from "../../../runtime/model/cib/moment.ts";
+import { propertiesOf } from "../../../runtime/model/cib/properties.ts";
+import { keepSafetyState } from "../../../runtime/model/records/safety-state.ts";
+import { clusterRemarks } from "../../../runtime/model/status/format.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
+import { twoNodesProblems, UNFENCED_COMMAND } from "../../../runtime/model/two-nodes.ts";
+import { statefulResources, unfencedEdits, unfencedMode } from "../../../runtime/model/unfenced.ts";
+import { refusedByUnfencedMode } from "../../../runtime/services/unfenced.ts";
+import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
+
+const NODES = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
+const TWO_NODE = { nodes: NODES, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: false };
+const ON = { "systole-unfenced": "true" };
+
+function set(kind: string, id: string, values: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(values).map(
+    ([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`,
+  );
+  return `<${kind} id="${id}">${pairs.join("")}</${kind}>`;
+}
+
+const stateless = (id: string, value = "true") => set("meta_attributes", `${id}-meta`, { stateless: value });
+const primitive = (id: string, type: string, inner = "") =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="${type}">${inner}</primitive>`;
+const DATABASE = primitive("db", "postgresql");
+const DEVICE = '<primitive id="plug" class="stonith" type="systole:shelly"/>';
+
+function cibOf(properties: Readonly<Record<string, string>>, resources = "", rest = "<constraints/>"): Element {
+  const options = set("cluster_property_set", "o", { "systole-voters": "1:1 2:1", ...properties });
+  const nodes = NODES.map(({ id, name }) => `<node id="${id}" uname="${name}"/>`).join("");
+  return parseXml(
+    `<cib validate-with="pacemaker-3.9"><configuration><crm_config>${options}</crm_config><nodes>${nodes}</nodes><resources>${resources}</resources>${rest}</configuration><status/></cib>`,
+  );
+}
+
+/** Nodes 1 and up, with these feature levels. */
+function standingOf(...levels: readonly number[]): QuorumState {
+  const members = levels.map((featureLevel, at) => ({
+    id: at + 1,
+    incarnation: 1,
+    featureLevel,
+    primaryNumber: 0,
+    seniority: 0,
+  }));
+  return initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1);
+}
+
+function refusal(previous: Element, next: Element, standing = standingOf(6, 6)): string | undefined {
+  return refusedByUnfencedMode({ previous, next }, standing)?.code;
+}
+
+function switched(cib: Element, wanted: boolean, force = false): Element {
+  const planned = unfencedEdits(cib, wanted, { force });
+  const edited = "edits" in planned ? applyEdits(cib, planned.edits) : undefined;
+  return edited?.ok === true ? edited.cib : assert.fail("refused");
+}
+
+test("a resource is stateless by its agent, or by a meta attribute that it has or inherits", () => {
+  const resources = [
+    DEVICE,
+    DATABASE,
+    primitive("vip", "ip-address"),
+    primitive("cache", "nginx", stateless("cache", "false")),
+    `<group id="g">${stateless("g")}${primitive("app", "process")}</group>`,
+  ];
+  assert.deepEqual(statefulResources(cibOf({}, resources.join(""))), ["db", "cache"]);
+  assert.deepEqual(statefulResources(cibOf({}, DATABASE, `<rsc_defaults>${stateless("all")}</rsc_defaults>`)), []);
+});
+
+test("only a forced mode takes other resources, at the switch and later", () => {
+  const fenced = cibOf({}, DATABASE);
+  assert.equal(refusal(fenced, switched(fenced, true)), "unfenced-mode");
+  assert.equal(refusal(fenced, switched(fenced, true, true)), undefined);
+  assert.equal(refusal(switched(fenced, true, true), switched(fenced, true)), "unfenced-mode");
+  assert.equal(refusal(cibOf(ON), cibOf(ON, DATABASE)), "unfenced-mode");
+  assert.equal(refusal(cibOf(ON), cibOf(ON, primitive("vip", "ip-address"))), undefined);
+  assert.equal(clusterStatus(switched(fenced, true, true)).problems.length, 1);
+});
+
+test("the mode refuses tickets and enabled fencing, also when forced", () => {
+  const forced = { "systole-unfenced": "force" };
+  const ticket = '<constraints><rsc_ticket id="t" rsc="db" ticket="site"/></constraints>';
+  assert.equal(refusal(cibOf(forced, DATABASE), cibOf(forced, DATABASE, ticket)), "unfenced-mode");
+  assert.equal(refusal(cibOf(forced), cibOf({ ...forced, "stonith-enabled": "true" })), "unfenced-mode");
+});
+
+test("it begins only without older members, and ends only with all nodes", () => {
+  assert.equal(refusal(cibOf({}), cibOf(ON), standingOf(6, 5)), "node-too-old");
+  assert.equal(refusal(cibOf(ON), cibOf({}), standingOf(6)), "unfenced-mode");
+  assert.equal(refusal(cibOf(ON), cibOf({})), undefined);
+});
+
+test("with an older member, the verdict is the one that it reaches", () => {
+  const verdict = (cib: Element, level: number) => {
+    const { view } = standingOf(6, level);
+    const config = quorumUnder(cib, { ...TWO_NODE, twoNode: false, waitForAll: false });
+    const states = [1, 2].map((id) => ({
+      id,
+      incarnation: 1,
+      promisedPrimary: 0,
+      promisedMembers: [],
+      intact: id === 1,
+      fenced: [],
+    }));
+    return evaluateView(config, view, states);
+  };
+  assert.equal(verdict(cibOf(ON), 6).unfenced, true);
+  assert.deepEqual(verdict(cibOf(ON), 5), verdict(cibOf({}), 5));
+});
+
+test("a two-node cluster can switch both ways, and gets fencing back if it has a device", () => {
+  for (const resources of ["", DEVICE]) {
+    const on = switched(cibOf({}, resources), true);
+    const off = switched(on, false);
+    assert.deepEqual(createValidator(TWO_NODE)(on, cibOf({}, resources)), []);
+    assert.deepEqual(createValidator(TWO_NODE)(off, on), []);
+    assert.equal(propertiesOf(off, lastWritten(off)).fencingEnabled, resources === DEVICE);
+  }
+});
+
+test("a whole configuration can set the mode, and does not end it by omission", () => {
+  assert.equal(unfencedMode(keepSafetyState(cibOf({}), cibOf(ON)).cib), "on");
+  assert.equal(unfencedMode(keepSafetyState(cibOf(ON), cibOf({})).cib), "on");
+  assert.equal(unfencedMode(keepSafetyState(cibOf({ "systole-unfenced": "false" }), cibOf(ON)).cib), "off");
+});
+
+test("two nodes without fencing are told of the command, unless they are in the mode", () => {
+  const namesCommand = (texts: readonly { text: string }[]) =>
+    texts.some(({ text }) => text.includes(UNFENCED_COMMAND));
+  assert.ok(namesCommand(clusterRemarks(clusterStatus(cibOf({ "stonith-enabled": "false" })))));
+  assert.ok(!namesCommand(clusterRemarks(clusterStatus(cibOf(ON)))));
+
+  for (const twoNode of [true, false]) {
+    const quorum = { ...TWO_NODE, twoNode };
+    assert.ok(namesCommand(twoNodesProblems({ quorum, isFencingDisabled: true })));
+    assert.deepEqual(twoNodesProblems({ quorum: { ...quorum, unfenced: true }, isFencingDisabled: true }), []);
+  }
+  assert.deepEqual(twoNodesProblems({ quorum: TWO_NODE }), []);
+});
