@@ -9,7 +9,7 @@ import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { openFileHelper } from "./os/files/helper-process.ts";
 import { Mounts } from "./os/files/mounts.ts";
 import { isolateForeignFiles } from "./os/files/resource-files.ts";
-import { exitImmediately, nativeProblem, releaseFreeMemory } from "./os/native.ts";
+import { exitImmediately, nativeProblem } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
 import { watchMarks } from "./os/processes/lost-marks.ts";
@@ -21,7 +21,6 @@ import { prepareControlGroups } from "./plugin-host/mod.ts";
 
 /** Time for files and sockets to close before the exit. */
 const CLOSE_TIMEOUT_MS = 2_000;
-const RELEASE_MEMORY_INTERVAL_MS = 15_000;
 
 /** Exit codes after a forced stop: 128 plus the signal number, as in shells. */
 const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
@@ -61,7 +60,6 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   handleBugs(node);
   allowSpawner(node);
   logFileProblemsTo(node);
-  setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
 
   let end = await node.ended;
   while (end.restarts === true) {

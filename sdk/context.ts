@@ -274,8 +274,11 @@ export interface HostCrypto {
 /** A small key-value store of this instance, in the node's state directory. It survives restarts of Systole. */
 export interface State {
   get(key: string): Promise<string | undefined>;
-  /** An instance can store at most 64 KiB in total. */
-  set(key: string, value: string): Promise<void>;
+  /**
+   * An instance can store at most 64 KiB in total. Only a change is written to the disk. Use `lazy` for a value that changes at each monitor, such as a time:
+   * it is written only with another change, or when the node stops. So after a crash, `get` may return an earlier value.
+   */
+  set(key: string, value: string, options?: { readonly lazy?: boolean }): Promise<void>;
   remove(key: string): Promise<void>;
 }
 

@@ -54,6 +54,8 @@ export type WorkerEffect =
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
   | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Liveness)
+  /** A peer's heartbeats are late: it may be about to fail. */
+  | { readonly type: "late" }
   /** The main thread hangs, so heartbeats have stopped. */
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "confirmed"; readonly id: number }

@@ -9,8 +9,9 @@ const { createRequire } = process.getBuiltinModule("node:module");
 const { fileURLToPath } = process.getBuiltinModule("node:url");
 const vm = process.getBuiltinModule("node:vm");
 
-/** Built-in modules that take milliseconds to load, and that most commands import but never call. Each exports a plain object. */
-const COSTLY = /^node:(child_process|crypto|zlib|worker_threads|(fs|readline|stream)\/promises)$/;
+/** Built-in modules that take milliseconds and memory to load, and that most commands and threads import but never call. Each exports a plain object. */
+const COSTLY =
+  /^node:(child_process|crypto|https?|readline|tls|zlib|worker_threads|(dns|fs|readline|stream)\/promises)$/;
 
 /** What an entry point exports in place of a top-level `await`, which CommonJS lacks. */
 interface Exports {

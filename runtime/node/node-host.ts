@@ -15,7 +15,6 @@ import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
-import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
@@ -44,6 +43,7 @@ import { OwnResources } from "./own-resources.ts";
 import { PlanCauses } from "./planner/causes.ts";
 import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
+import { PluginDemand } from "./plugin-demand.ts";
 import { serveActivity } from "./rpc/activity.ts";
 import { bundleFetcher } from "./rpc/bundles.ts";
 import { serveObservations } from "./rpc/observations.ts";
@@ -90,6 +90,7 @@ export class NodeHost {
   readonly fetchBundle: ReturnType<typeof bundleFetcher>;
   readonly #powerMonitor: PowerMonitor;
   readonly #unfencing: UnfencingDevices;
+  readonly #demand: PluginDemand;
   readonly #causes: PlanCauses;
   readonly #readiness: Readiness;
   readonly #recorder: NodeEvents;
@@ -102,8 +103,6 @@ export class NodeHost {
   #leaving = false;
   #last: NodeEnd | undefined;
   #ended = false;
-  /** The resources section whose plugins are kept running. */
-  #resources: Element | undefined;
   /** The exit code to use after a disk failure. */
   #diskExit: number | undefined;
 
@@ -143,6 +142,7 @@ export class NodeHost {
       isCoordinator: () => this.standing?.primary === true && this.standing.coordinator === deps.self,
       change: (request) => this.change(request),
     });
+    this.#demand = new PluginDemand(deps.plugins);
     this.#causes = new PlanCauses({ planner, emit: (event) => this.#recorder.add(event), onBug });
     this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
     this.#driver = new NodeDriver({
@@ -334,6 +334,7 @@ export class NodeHost {
         this.#cibChanged(effect.cib);
         break;
       case "standing":
+        this.#keepPluginsReady();
         this.#unfencing.check();
         this.events.changed();
         break;
@@ -367,11 +368,7 @@ export class NodeHost {
   }
 
   #keepPluginsReady(): void {
-    const resources = resourcesOf(this.cib);
-    if (resources === undefined || resources === this.#resources) return;
-    this.#resources = resources;
-    this.#deps.plugins.keepReady(usedPlugins(resources));
-    this.#unfencing.check();
+    if (this.#demand.changed(this.cib, this.standing)) this.#unfencing.check();
   }
 
   #persist({ id, records }: Extract<NodeEffect, { type: "persist" }>): void {
@@ -429,6 +426,9 @@ export class NodeHost {
         break;
       case "note":
         this.#recorder.note(message.code, message.text, message.node);
+        break;
+      case "late":
+        this.#deps.plugins.expectResources();
         break;
       case "hung":
         this.#recorder.note(

@@ -29,12 +29,15 @@ import {
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
+import type { ResourceIdentity } from "../services/calls.ts";
 
 /** Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps. */
 const STEP_DELAY_MS = 250;
 export const ROUND_MS = 60_000;
 /** With many resources, the rounds are further apart. */
 const ROUND_MS_PER_RESOURCE = 300;
+/** For a resource whose agent is idle: the start of its process costs far more than the check. */
+export const IDLE_ROUNDS = 5;
 const CONCURRENT_CHECKS = 2;
 /** Checks wait for the node's operations, but not for ever: a start may take hours. */
 const MAX_YIELD_MS = 10_000;
@@ -58,7 +61,7 @@ export interface PreflightDeps {
     pendingAttribute(name: string): string | null | undefined;
     bug(error: unknown): void;
   };
-  readonly plugins: Pick<PluginHost, "preflight" | "secretNames">;
+  readonly plugins: Pick<PluginHost, "preflight" | "secretNames" | "isIdle">;
   /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
   readonly machine: { readonly pendingResources: readonly string[] };
   readonly secrets: { redact(text: string): string };
@@ -90,6 +93,15 @@ function isSame(one: Preflight | undefined, other: Preflight): boolean {
   return masked(one) === masked(other);
 }
 
+function isUnready({ result }: Entry): boolean {
+  return result !== undefined && result.state !== "ready";
+}
+
+function identityOf({ resource }: Target): ResourceIdentity {
+  const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
+  return { id: resource.id, class: agentClass, type, ...given({ provider }) };
+}
+
 export class Preflights {
   readonly #deps: PreflightDeps;
   #entries = new Map<string, Entry>();
@@ -107,6 +119,7 @@ export class Preflights {
   #yieldingSinceMs: number | undefined;
   #cancelStep: Cancel | undefined;
   #cancelRound: Cancel | undefined;
+  #rounds = 0;
   #isClosed = false;
 
   constructor(deps: PreflightDeps) {
@@ -157,22 +170,27 @@ export class Preflights {
   #scheduleRound(): void {
     this.#cancelRound = this.#deps.timers.after(Math.max(ROUND_MS, this.#entries.size * ROUND_MS_PER_RESOURCE), () => {
       this.#scheduleRound();
-      this.#startRound();
+      this.#rounds += 1;
+      this.#startRound((entry) => this.#rounds % IDLE_ROUNDS === 0 || !this.#mayWait(entry));
     });
   }
 
+  #mayWait({ result, target }: Entry): boolean {
+    return result !== undefined && result.state !== "not-ready" && this.#deps.plugins.isIdle(identityOf(target));
+  }
+
   /** Problems go first: somebody may be waiting to see a repair. */
-  #startRound(): void {
+  #startRound(isDue: (entry: Entry) => boolean = () => true): void {
     this.#seen = [];
     this.#readCib();
-    this.#addUnready();
-    for (const id of this.#entries.keys()) this.#due.add(id);
+
+    const due = [...this.#entries].filter(([, entry]) => isDue(entry));
+    for (const [id] of [...due.filter(([, entry]) => isUnready(entry)), ...due]) this.#due.add(id);
     this.#step();
   }
 
   #addUnready(): void {
-    for (const [id, { result }] of this.#entries)
-      if (result !== undefined && result.state !== "ready") this.#due.add(id);
+    for (const [id, entry] of this.#entries) if (isUnready(entry)) this.#due.add(id);
   }
 
   #step(): void {
@@ -279,12 +297,11 @@ export class Preflights {
   async #check(id: string, entry: Entry): Promise<void> {
     const { host, self, plugins } = this.#deps;
     const { resource, parameters } = entry.target;
-    const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
     const before = this.#presences;
 
     this.#checking.add(id);
     const finding = await plugins.preflight({
-      resource: { id, class: agentClass, type, ...given({ provider }) },
+      resource: identityOf(entry.target),
       parameters: Object.fromEntries(parameters),
       meta: startMeta(host.cib, resource, self.name),
     });

@@ -6,8 +6,9 @@ import { given } from "../kernel/objects.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { isFenceAgent, KINDS } from "../model/plugin-kinds.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
-import { withDeadline } from "../os/deadline.ts";
-import type { AgentCall, DeviceCall } from "../services/calls.ts";
+import { unlessAborted, withDeadline } from "../os/deadline.ts";
+import { realTimers } from "../os/timers.ts";
+import type { DeviceCall } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { AlertCalls } from "./calls/alert-sinks.ts";
@@ -25,7 +26,7 @@ import { Watches } from "./calls/watches.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
-import { openStateStore } from "./capabilities/state.ts";
+import { openStateStore, type StateStore } from "./capabilities/state.ts";
 import { describePlugin } from "./catalogue/describe.ts";
 import { describeFenceAgent, describeInstalled } from "./catalogue/describe-installed.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
@@ -43,6 +44,7 @@ import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
 import { NOBODY } from "./sandbox/program.ts";
+import { Residency } from "./sandbox/residency.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
@@ -108,10 +110,13 @@ export type InstanceDepsOptions = Pick<
 >;
 
 /** Opens the dependencies that all plugin instances of a node share. */
-export function openInstanceDeps(options: InstanceDepsOptions, directory: string) {
+export function openInstanceDeps(
+  options: InstanceDepsOptions,
+  directory: string,
+  states: StateStore = openStateStore(join(directory, "state")),
+) {
   const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck, onDiagnosis } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
-  const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
   const { audit, readSecret } = options;
   const deps: InstanceDeps = {
@@ -159,17 +164,24 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
   return new AlertCalls(plugins, deps, { directories, version, environment, nobody: sandbox.uid ?? NOBODY });
 }
 
-/** `onCall` receives each call first. */
-function agentPlanner(
-  plugins: Pick<PluginPool, "load">,
-  scripts: ScriptAgents,
-  deps: InstanceDeps,
-  watches: Watches,
-  onCall: (call: AgentCall) => void,
-): Planners["resource-agent"] {
-  const agents = new AgentCalls(plugins, deps, scripts, watches);
+/** An operation gets its agent only once the process runs. If that cannot start, the agent was never invoked, and there is nothing to stop. */
+function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"> {
+  return {
+    async load(kind, name, lifetime) {
+      const plugin = await plugins.load(kind, name, lifetime);
+      const { isIdle } = plugin.pluginProcess;
+      const resumed = plugin.pluginProcess.resume();
+      await (isIdle && lifetime !== undefined ? unlessAborted(resumed, lifetime.signal) : resumed);
+      return plugin;
+    },
+  };
+}
+
+function agentPlanner(agents: AgentCalls, probes: Probes, residency: Residency): Planners["resource-agent"] {
   return (call) => {
-    onCall(call);
+    probes.noteAgent(call);
+    // Nothing has announced this move. The rest of a group need not wait for its agents in turn.
+    if (call.isPartOfStart === true && residency.isIdle(call.resource)) residency.expectResources();
     return agents.plan(call);
   };
 }
@@ -197,7 +209,7 @@ async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Pro
   return didYouMean(name, names);
 }
 
-function openPool(options: PluginHostOptions, directory: string): ReturnType<typeof openPluginPool> {
+function openPool(options: PluginHostOptions, directory: string, residency: Residency): PluginPool {
   const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
   return openPluginPool({
     plugins,
@@ -205,6 +217,7 @@ function openPool(options: PluginHostOptions, directory: string): ReturnType<typ
     bundleFolder: join(directory, "bundles"),
     directory: join(directory, "empty"),
     policy,
+    residency,
     ...given({ apis, trustedPlugins }),
     log,
     onEvent,
@@ -256,10 +269,12 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const directory = join(options.stateDirectory, "plugins");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
-  const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory);
+  const states = openStateStore(join(directory, "state"), { holdsLazyValues: true });
+  const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory, states);
   const reports = openReports(options);
   const deps = withTracing(untracedDeps, recorder, reports);
-  const pool = openPool(options, directory);
+  const residency: Residency = new Residency(options.timers ?? realTimers, (agent) => agents.hasResources(agent));
+  const pool = openPool(options, directory, residency);
   const closing = new AbortController();
   const enqueueForBmc: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
   const probes = new Probes({
@@ -281,13 +296,14 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
   const scripts = new ScriptAgents(resourceClasses, deps);
   const preflights = new PreflightCalls(plugins, untracedDeps, scripts);
+  const agents = new AgentCalls(withProcess(plugins), deps, scripts, watches);
   const planners: Planners = {
-    "resource-agent": agentPlanner(plugins, scripts, deps, watches, (call) => probes.noteAgent(call)),
+    "resource-agent": agentPlanner(agents, probes, residency),
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   };
-  const deferring = deferringStartup(planners, plugins);
+  const deferring = deferringStartup(planners, withProcess(plugins));
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
   );
@@ -311,7 +327,12 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       checkUse(configuration, preferring(candidates, sources.lookup), sources.installed, devices.agent, transport),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
-    keepReady: (used) => plugins.keepReady([...used, ...named]),
+    keepReady(used) {
+      residency.configure(used);
+      plugins.keepReady([...used, ...named]);
+    },
+    expectResources: () => residency.expectResources(),
+    isIdle: (resource) => residency.isIdle(resource),
     startedParameters: () => startedParameters(deps.states),
     output: daemons.output,
     expireOutput: daemons.expireOutput,
@@ -322,6 +343,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
+      states.flush();
       watches.close();
       reports.close();
       closing.abort();

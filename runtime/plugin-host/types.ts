@@ -9,6 +9,7 @@ import type {
   TransportViewSink,
 } from "../../sdk/mod.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import type { Timers } from "../kernel/driver.ts";
 import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PreflightFinding } from "../model/preflight/suppliers.ts";
@@ -131,13 +132,15 @@ export interface PluginHostOptions {
   readonly onDiagnosis?: (callId: number, text: string) => void;
   /** Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is due earlier. */
   readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
+  /** For the exit of idle agents. Default: the real ones. */
+  readonly timers?: Pick<Timers, "after" | "nowMs">;
 }
 
 /** The process state of a plugin in use. */
 export interface UsedPlugin {
   /** `ocf:systole:dummy`, `stonith:systole:dummy`. */
   readonly plugin: string;
-  /** starting: for the first time or again; refused: it cannot be used, see `problem`. */
+  /** running: it takes calls, also if its process has exited for being idle; starting: for the first time or again; refused: it cannot be used, see `problem`. */
   readonly state: "running" | "starting" | "refused";
   readonly problem?: string;
   /** Of a resource agent: the meta attributes that its clones need. */
@@ -195,6 +198,10 @@ export interface PluginHost {
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */
   keepReady(used: readonly PluginReference[]): void;
+  /** Resources may come to this node soon: starts the agents that have exited for being idle. */
+  expectResources(): void;
+  /** Whether a call for this resource would have to start its agent's process. */
+  isIdle(resource: AgentCall["resource"]): boolean;
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
   readonly output: DaemonOutput;

@@ -208,6 +208,8 @@ export class Process implements ProcessFacts {
       case "watched":
         this.mainThread.post(() => this.#main.input(effect));
         return;
+      case "late":
+        return;
       case "hung":
         this.#environment.note(
           this.#computer.name,

@@ -10,8 +10,6 @@ import { type Manager, NODES, Testbed } from "../lab/testbed.ts";
 import type { Scope } from "../scope.ts";
 import type { Machine } from "./footprint-usage.ts";
 
-export const ACTIVE_NODE = "n1";
-
 const ADDRESS = "10.77.0.80";
 const DIRECTORY = "/run/site";
 const NGINX_FILE = "/run/nginx.conf";
@@ -56,9 +54,15 @@ ${device("fence_ipmilan", { ip: BMC.address, ipport: BMC.port, lanplus: "1", cip
 };
 const RESOURCE_COUNT = 4;
 
-const CONSTRAINTS = ["site", "bmc"]
-  .map((id) => `<rsc_location id="${id}-place" rsc="${id}" node="${ACTIVE_NODE}" score="100"/>`)
-  .join("");
+function constraints(node: string): string {
+  return ["site", "bmc"]
+    .map((id) => `<rsc_location id="${id}-place" rsc="${id}" node="${node}" score="100"/>`)
+    .join("");
+}
+
+function coordinatorIn(status: string): string | undefined {
+  return NODES.find((node) => status.includes(`Current DC: ${node} `));
+}
 
 /** Systole always encrypts, so Corosync does too. */
 function upOptions(manager: Manager, detectionMs: number | undefined): readonly string[] {
@@ -73,9 +77,12 @@ export function machineName(manager: Manager, node: string): string {
 /** A cluster of three nodes that runs the workload. */
 export class Site {
   readonly manager: Manager;
+  /** The coordinator, whichever node the manager has chosen. That role takes much memory under Pacemaker. */
+  readonly activeNode: string;
   readonly #lab: Testbed;
 
-  private constructor(lab: Testbed) {
+  private constructor(lab: Testbed, activeNode: string) {
+    this.activeNode = activeNode;
     this.manager = lab.manager;
     this.#lab = lab;
   }
@@ -84,23 +91,26 @@ export class Site {
   static async start(scope: Scope, manager: Manager, detectionMs: number | undefined): Promise<Site> {
     const lab = await Testbed.start(scope, manager, upOptions(manager, detectionMs));
     for (const node of NODES) await lab.sh(node, PREPARATION);
-    const all = `<configuration><resources>${RESOURCES[manager]}</resources><constraints>${CONSTRAINTS}</constraints></configuration>`;
-    await lab.sh(ACTIVE_NODE, `cibadmin --modify --xml-text '${all}'`);
-    return new Site(lab);
+    const status = () => lab.sh("n1", "crm_mon --one-shot");
+    const activeNode = await eventually(async () => coordinatorIn(await status()), `${manager} has a coordinator`);
+
+    const all = `<configuration><resources>${RESOURCES[manager]}</resources><constraints>${constraints(activeNode)}</constraints></configuration>`;
+    await lab.sh(activeNode, `cibadmin --modify --xml-text '${all}'`);
+    return new Site(lab, activeNode);
   }
 
   async served(): Promise<void> {
-    await eventually(() => this.verify(), `${this.manager} runs the site`);
+    await eventually(() => this.verify().then(() => true), `${this.manager} runs the site`);
   }
 
-  /** Asserts that the cluster is healthy: the figures of one that is not mean nothing. Returns its coordinator. */
-  async verify(): Promise<string> {
-    assert.equal(await this.#lab.sh("client", `curl -sS --max-time 10 http://${ADDRESS}/`), ACTIVE_NODE);
-    const status = await this.#lab.sh(ACTIVE_NODE, "crm_mon --one-shot --inactive");
+  /** Asserts that the cluster is healthy: the figures of one that is not mean nothing. */
+  async verify(): Promise<void> {
+    assert.equal(await this.#lab.sh("client", `curl -sS --max-time 10 http://${ADDRESS}/`), this.activeNode);
+    const status = await this.#lab.sh(this.activeNode, "crm_mon --one-shot --inactive");
     assert.ok(status.includes(`Online: [ ${NODES.join(" ")} ]`), status);
-    assert.equal(status.split(`Started ${ACTIVE_NODE}`).length - 1, RESOURCE_COUNT, status);
+    assert.equal(status.split(`Started ${this.activeNode}`).length - 1, RESOURCE_COUNT, status);
     assert.doesNotMatch(status, /Failed/);
-    return /Current DC: (\S+)/.exec(status)?.[1] ?? "";
+    assert.equal(coordinatorIn(status), this.activeNode, status);
   }
 
   machines(): readonly Machine[] {

@@ -8,14 +8,14 @@ import { requires } from "../lab/requires.ts";
 import { COROSYNC, type Manager, NODES } from "../lab/testbed.ts";
 import { withScope } from "../scope.ts";
 import { reportComparison } from "./comparison.ts";
-import { ACTIVE_NODE, machineName, Site } from "./footprint-site.ts";
+import { machineName, Site } from "./footprint-site.ts";
 import { measureNodes, type NodeUsage, type Usage } from "./footprint-usage.ts";
 import { numberOption, numbersOption, textOption } from "./options.ts";
 
 /** Long enough for the garbage from the start to be collected, and for the announcements of the address to end. */
 const SETTLE_SECONDS = 60;
-/** The nodes whose totals `bench -- all` collects. */
-const ROLES: Readonly<Record<string, string>> = { [ACTIVE_NODE]: "active node", n2: "standby node" };
+/** `bench -- all` collects the totals of the first two. */
+const ROLES = ["active node", "standby node", "other standby node"];
 const NAME_WIDTH = 40;
 const COLUMN_WIDTH = 12;
 
@@ -64,8 +64,8 @@ function printBreakdown(title: string, { processes, ended, total }: NodeUsage): 
   printUsage("  total", total);
 }
 
-function printComparison(node: string, ours: Usage, theirs: Usage): void {
-  printHeading(`${node} (${node === ACTIVE_NODE ? "runs the site" : "runs nothing"})`);
+function printComparison(role: string, ours: Usage, theirs: Usage): void {
+  printHeading(role);
   printUsage("  systole", ours);
   printUsage("  pacemaker", theirs);
   print(
@@ -118,7 +118,7 @@ export async function benchFootprint(options: readonly string[]): Promise<void> 
   const detection = detectionMs === undefined ? "default detection times" : `detection time ${detectionMs} ms`;
   process.stdout.write(`Node.js ${version}, ${detection}, ${seconds} s measured\n${LEGEND}\n`);
 
-  const usages = await withScope(async (scope) => {
+  const totals = await withScope(async (scope) => {
     const sites: Site[] = [];
     for (const manager of managers) sites.push(await Site.start(scope, manager, detectionMs));
     for (const site of sites) await site.served();
@@ -127,21 +127,20 @@ export async function benchFootprint(options: readonly string[]): Promise<void> 
       sites.flatMap((site) => site.machines()),
       seconds,
     );
-    for (const site of sites) {
-      const coordinator = await site.verify();
-      for (const node of NODES) {
-        const name = machineName(site.manager, node);
-        const usage = measured.get(name);
-        if (usage !== undefined) printBreakdown(node === coordinator ? `${name} (coordinator)` : name, usage);
-      }
-    }
-    return measured;
+    for (const site of sites) await site.verify();
+
+    return sites.map(({ manager, activeNode }) =>
+      [activeNode, ...NODES.filter((node) => node !== activeNode)].map((node, index) => {
+        const usage = measured.get(machineName(manager, node));
+        if (usage !== undefined) printBreakdown(`${machineName(manager, node)} (${ROLES[index]})`, usage);
+        return usage?.total;
+      }),
+    );
   });
-  for (const node of NODES) {
-    const [ours, theirs] = managers.map((manager) => usages.get(machineName(manager, node))?.total);
+  for (const [index, role] of ROLES.entries()) {
+    const [ours, theirs] = totals.map((nodes) => nodes[index]);
     if (ours === undefined || theirs === undefined) continue;
-    printComparison(node, ours, theirs);
-    const role = ROLES[node];
-    if (role !== undefined) reportTotals(role, ours, theirs);
+    printComparison(role, ours, theirs);
+    if (index < 2) reportTotals(role, ours, theirs);
   }
 }

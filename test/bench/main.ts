@@ -97,7 +97,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   recovery: {
     summary:
-      "the gap for a client when nginx is killed, or the service cable is pulled; Pacemaker and keepalived beside it [--runs N] [--alone]",
+      "the gap for a client when nginx is killed, or the service cable is pulled; Pacemaker and keepalived beside it [--runs N] [--settle S] [--alone]",
     run: async (options) => (await import("./recovery.ts")).benchRecovery(options),
   },
   scheduler: {
@@ -107,7 +107,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   takeover: {
     summary:
-      "the gap in a client's requests to a virtual IP with nginx after a power cut; Pacemaker and keepalived beside it (Debian: keepalived) [--runs N] [--detection MS] [--alone]",
+      "the gap in a client's requests to a virtual IP with nginx after a power cut; Pacemaker and keepalived beside it (Debian: keepalived) [--runs N] [--detection MS] [--settle S] [--alone]",
     run: async (options) => (await import("./takeover.ts")).benchTakeover(options),
   },
   web: {
@@ -118,7 +118,18 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 };
 
 /** These measure only the built program. The others measure code that they import. */
-const PAIRED = ["cib", "detection", "failover", "footprint", "live", "monitors", "overload", "power-cut", "takeover"];
+const PAIRED = [
+  "cib",
+  "detection",
+  "failover",
+  "footprint",
+  "live",
+  "monitors",
+  "overload",
+  "power-cut",
+  "recovery",
+  "takeover",
+];
 
 const [name = "", ...options] = process.argv.slice(2);
 const chosen = BENCHMARKS[name];

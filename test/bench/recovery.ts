@@ -11,7 +11,7 @@ import { type Scope, withScope } from "../scope.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { DEFAULT_DETECTION_MS, PEER_PROGRAMS, PROGRAMS, together } from "./takeover.ts";
+import { DEFAULT_DETECTION_MS, PEER_PROGRAMS, PROGRAMS, together, untilIdle } from "./takeover.ts";
 import { type Contender, type Site, startKeepalived, startPacemaker, startSystole } from "./takeover-contenders.ts";
 import { REQUEST_INTERVAL_MS, startClient, VICTIM } from "./takeover-devices.ts";
 
@@ -49,6 +49,7 @@ const CONTENDERS = {
 
 interface Fault {
   readonly name: string;
+  readonly movesService?: true;
   inject(lab: Testbed): Promise<unknown>;
   heal(lab: Testbed, product: string): Promise<unknown>;
 }
@@ -63,6 +64,7 @@ const FAULTS: readonly Fault[] = [
   },
   {
     name: "Pulled service cable",
+    movesService: true,
     inject: (lab) => lab.sh("client", `ip link set lan-${VICTIM} down`),
     heal: (lab) => lab.sh("client", `ip link set lan-${VICTIM} up`),
   },
@@ -124,6 +126,7 @@ export async function benchRecovery(options: readonly string[]): Promise<void> {
     for (const fault of FAULTS) {
       const gapsMs = new Map(started.map(({ product }): [string, number[]] => [product, []]));
       for (let run = 1; run <= count; run += 1) {
+        if (fault.movesService) await untilIdle(options);
         for (const { product, ...contender } of started) {
           // Otherwise the events would back off.
           if (product === IN_GROUP && run % 4 === 0) await sleep(QUIET_MS + MONITOR_INTERVAL_MS);

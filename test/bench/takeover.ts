@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { KEEP_MS } from "../../runtime/plugin-host/sandbox/idle-exit.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
 import { gapsBetween } from "../lab/client.ts";
@@ -135,6 +136,11 @@ function compare(results: readonly Result[]): void {
   }
 }
 
+/** Waits until the idle agents of the standby nodes have exited, as they have in a cluster that has run for a while. */
+export function untilIdle(options: readonly string[]): Promise<void> {
+  return sleep(1_000 * numberOption(options, "settle", KEEP_MS / 1_000 + 5));
+}
+
 /** Like `Promise.all`, but a failure waits for the others, so that none starts a machine after the cleanup. */
 export async function together<Result>(works: readonly Promise<Result>[]): Promise<Result[]> {
   await Promise.allSettled(works);
@@ -153,6 +159,7 @@ export async function benchTakeover(options: readonly string[]): Promise<void> {
     );
     for (let run = 1; run <= count; run += 1) {
       if (run > 1) await together(started.map(({ contender }) => contender.repair()));
+      await untilIdle(options);
       for (const one of started) {
         const figures = await measure(scope, one.contender, one.layout);
         console.error(`run ${run} of ${count}: ${nameOf(one)}: ${figures["gap"]} ms`);

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
+import { untilDisksRest } from "../lab/idle-disks.ts";
 import { requires } from "../lab/requires.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
@@ -74,6 +75,7 @@ async function replicating(t: TestContext, program: (cluster: Cluster) => string
 
 test("PostgreSQL fails over with its data, and the old primary is rewound", { skip }, async (t) => {
   const { cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  await untilDisksRest(cluster);
   await cluster.powerOff(one);
   const second = await promotedOn(cluster, two, 2, (on) => on !== "n1");
   assert.equal(sql(second, "INSERT INTO patients VALUES (1001)"), "");

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
+import { untilDisksRest } from "../lab/idle-disks.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
@@ -56,6 +57,7 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   await followRecipe(cluster, "docs/agents/redis.md");
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
+  await untilDisksRest(cluster);
 
   const [second = first] = others(first);
   const writer = cluster.attempt("client", `${CLI.replace("5", "120")} ${VIRTUAL_IP} -r -1 -i 0.002 INCR count`);

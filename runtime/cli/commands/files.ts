@@ -20,6 +20,7 @@ export function nodeCommand(io: CliIo): Command {
         await checkConfig(io, options, config);
         return;
       }
+      (await import("../../os/processes/own-memory.ts")).saveMemory();
       const { runNode } = await import("../../run-node.ts");
       io.exit(await runNode(config, options.audit));
     });

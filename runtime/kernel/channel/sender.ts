@@ -49,6 +49,8 @@ export interface StreamEnds {
   readonly fragmentBytes: number;
 }
 
+const SENT = new Uint8Array();
+
 export class Sender {
   readonly ends: StreamEnds;
   readonly #queue: Uint8Array[] = [];
@@ -159,7 +161,11 @@ export class Sender {
     const bytes = last && this.#cutBytes === 0 ? message : message.subarray(this.#cutBytes, end);
     this.#queuedBytes -= bytes.length;
     this.#cutBytes = last ? 0 : end;
-    if (last) this.#queueHead += 1;
+    if (last) {
+      // It may be a whole CIB, and the queue is shortened only now and then.
+      this.#queue[this.#queueHead] = SENT;
+      this.#queueHead += 1;
+    }
     if (this.#queueHead > 32 && this.#queueHead * 2 > this.#queue.length) {
       this.#queue.splice(0, this.#queueHead);
       this.#queueHead = 0;

@@ -47,5 +47,7 @@ export type MembershipEffect =
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
   | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Liveness)
+  /** A peer's heartbeats are late: it may be about to fail. */
+  | { readonly type: "late" }
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" };

@@ -18,6 +18,7 @@ import type { Datagram, Heartbeat, Leave, MemberRef } from "./datagram.ts";
 import { learnDeparture } from "./departures.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import { HeartbeatDetector } from "./heartbeat-detector.ts";
+import { LateHeartbeats } from "./late-heartbeats.ts";
 import { Negotiation } from "./negotiation.ts";
 import { PeerTable } from "./peer-table.ts";
 import { applyHeartbeat, bestLink, markFailed, type Peer, recordDatagram } from "./peers.ts";
@@ -45,6 +46,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   readonly #table: PeerTable;
   readonly #negotiation: Negotiation;
   readonly #watch: LivenessWatch;
+  readonly #late: LateHeartbeats;
   readonly #detector: FailureDetector;
   /** The detector again, if the transport has its own membership. */
   readonly #backend: BackendDetector | undefined;
@@ -70,6 +72,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const { self, incarnation, peers, links } = config;
     this.#table = new PeerTable(self, incarnation, peers, links, this.#agreement);
     this.#watch = new LivenessWatch(config.heartbeatIntervalMs, config.detectionTimeoutMs);
+    this.#late = new LateHeartbeats(config);
     this.#negotiation = new Negotiation(config, this.#table, this.#agreement, {
       send: (to, datagram) => this.#sendOnAllLinks(to, datagram),
       install: (view, nowMs) => this.#install(view, nowMs),
@@ -352,6 +355,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.#out.push({ type: "hung", silenceMs: nowMs - this.#aliveMs });
       return;
     }
+    if (this.#late.isWarningDue(this.#table.peerList, nowMs)) this.#out.push({ type: "late" });
     for (const { peer, text } of this.#detector.findLost(this.#table.peerList, nowMs)) {
       markFailed(peer);
       this.#reachableStale = true;

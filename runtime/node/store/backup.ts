@@ -55,8 +55,6 @@ const bodySchema = Type.Object(
   },
   closed,
 );
-const checkHead = Compile(headSchema);
-const checkBody = Compile(bodySchema);
 
 function checksum(text: string): string {
   return createHash("sha256").update(text).digest("hex");
@@ -91,7 +89,7 @@ export async function readBackup(file: string): Promise<Backup> {
   const text = readText(file);
   const [first = "", body = "", ...rest] = text.split("\n");
   const head = parse(first);
-  if (!checkHead.Check(head)) {
+  if (!Compile(headSchema).Check(head)) {
     throw new SystoleError(
       "backup-invalid",
       `${file} is not a backup of Systole. Give a file that "systole backup" wrote.`,
@@ -102,7 +100,7 @@ export async function readBackup(file: string): Promise<Backup> {
     throw new SystoleError("backup-version", text);
   }
   const value = parse(body);
-  if (checksum(body) !== head.sha256 || rest.join("") !== "" || !checkBody.Check(value)) {
+  if (checksum(body) !== head.sha256 || rest.join("") !== "" || !Compile(bodySchema).Check(value)) {
     const text = `${file} is damaged: its checksum does not match, so nothing was restored. Use another copy of it.`;
     throw new SystoleError("backup-invalid", text);
   }

@@ -43,8 +43,18 @@ const headerSchema = Type.Object({
   base: Type.Union([Type.Literal("snapshot"), Type.Literal("empty"), Type.Literal("damaged")]),
 });
 
-const snapshotCheck = Compile(logSnapshotSchema);
-const recordsCheck = Compile(recordsSchema);
+/** The large validators are needed while a store is read, and may be collected afterwards. */
+function weaklyKept<Value extends object>(make: () => Value): () => Value {
+  let kept: WeakRef<Value> | undefined;
+  return () => {
+    const value = kept?.deref() ?? make();
+    kept = new WeakRef(value);
+    return value;
+  };
+}
+
+const snapshotCheck = weaklyKept(() => Compile(logSnapshotSchema));
+const recordsCheck = weaklyKept(() => Compile(recordsSchema));
 const headerCheck = Compile(headerSchema);
 
 const encoder = new TextEncoder();
@@ -74,10 +84,10 @@ export function decodeHeader(bytes: Uint8Array): FileHeader | undefined {
 
 export function decodeSnapshot(bytes: Uint8Array): LogSnapshot | undefined {
   const value = parse(bytes);
-  return snapshotCheck.Check(value) ? value : undefined;
+  return snapshotCheck().Check(value) ? value : undefined;
 }
 
 export function decodeRecords(bytes: Uint8Array): readonly StoreRecord[] | undefined {
   const value = parse(bytes);
-  return recordsCheck.Check(value) ? value : undefined;
+  return recordsCheck().Check(value) ? value : undefined;
 }

@@ -45,6 +45,8 @@ export class AgentCalls {
   /** The missing secret that was last reported as an event, by resource. */
   readonly #warnings = new Map<string, string>();
   readonly #warnedOfWatch = new Set<string>();
+  /** The plugin that was last invoked for each resource that may run. Its record may lack that name, or be missing on the disk. */
+  readonly #invoked = new Map<string, string>();
 
   constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {
     this.#deps = deps;
@@ -59,6 +61,12 @@ export class AgentCalls {
   /** Whether the resource was started or found here, and not seen stopped since. */
   mayRun(resource: string): boolean {
     return this.#records.mayRun(resource);
+  }
+
+  /** Whether that holds for a resource of this plugin. */
+  hasResources(plugin: string): boolean {
+    for (const [resource, invoked] of this.#invoked) if (invoked === plugin && this.mayRun(resource)) return true;
+    return this.#records.resources().some((resource) => isNative(resource) && resource.type === plugin);
   }
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {
@@ -110,6 +118,7 @@ export class AgentCalls {
     if (!this.#records.mayRun(id)) {
       this.#watches?.end(id);
       this.#plugins.forget(id);
+      this.#invoked.delete(id);
       this.#secrets.forget(id);
       this.#warnings.delete(id);
     }
@@ -121,6 +130,7 @@ export class AgentCalls {
 
   async #attempt(invocation: Invocation, lifetime: Lifetime, endsMs: number): Promise<Attempt> {
     const { resource, parameters } = invocation.call;
+    if (isNative(resource)) this.#invoked.set(resource.id, resource.type);
     try {
       const { missing, ...resolved } = await this.#secrets.resolve(resource.id, parameters);
       lifetime.throwIfOver();

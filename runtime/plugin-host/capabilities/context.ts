@@ -197,9 +197,10 @@ function ownState(state: InstanceState, limits: InstanceLimits, guard: Guard): B
   };
   return {
     get: guard(async (key: string) => state.get(ownKey(key))),
-    set: guard(async (key: string, value: string) => {
+    set: guard(async (key: string, value: string, options?: { readonly lazy?: boolean }) => {
       limits.count("state");
-      state.set(ownKey(key), String(value));
+      if (options?.lazy === true && state.setLazily !== undefined) state.setLazily(ownKey(key), String(value));
+      else state.set(ownKey(key), String(value));
     }),
     remove: guard(async (key: string) => {
       limits.count("state");

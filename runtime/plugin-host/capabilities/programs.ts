@@ -1,6 +1,5 @@
 // `ctx.spawn` and `ctx.shell`: start child processes with streamed input and output, after a permission check.
 
-import assert from "node:assert/strict";
 import { constants } from "node:os";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
 import {
@@ -11,6 +10,7 @@ import {
   type Spawn,
   type Subprocess,
 } from "../../../sdk/mod.ts";
+import { assert } from "../../kernel/assert.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
@@ -55,7 +55,7 @@ function watch(
   scope: CallScope,
 ): Subprocess {
   const { stdin } = child;
-  assert(stdin !== null && child.stdout !== null && child.stderr !== null);
+  assert(stdin !== null && child.stdout !== null && child.stderr !== null, "a program is started with three pipes");
   const toPipeError = (error: unknown): AgentError =>
     error instanceof AgentError
       ? error

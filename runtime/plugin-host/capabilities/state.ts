@@ -1,5 +1,6 @@
 // Persistent per-instance state on this node: one small JSON file each, written atomically. The host's keys need no fsync, because a crash of the machine ends
 // what they describe. A plugin's keys may describe its data, so they are synced, but in the background: a hung disk must not delay a failover.
+// Only a change is written, and a lazy one only with the next other change, so an idle cluster leaves the disk alone.
 
 import {
   close,
@@ -29,6 +30,8 @@ export interface InstanceState {
   get(key: string): string | undefined;
   /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written with it. */
   set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
+  /** Like `set`, but the value may stay in memory. Absent if all values are written at once. */
+  setLazily?(key: string, value: string): void;
   /** Never throws. */
   remove(...keys: readonly string[]): void;
   /** Removes the plugin's keys, and keeps the host's. Only persistent states need it. */
@@ -117,6 +120,10 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
       take();
       state.set(key, value, more);
     },
+    setLazily(key, value) {
+      take();
+      (state.setLazily ?? state.set).call(state, key, value);
+    },
     remove(...keys) {
       if (!isForeign()) state.remove(...keys);
     },
@@ -141,65 +148,118 @@ function overwrite(file: string, text: string): boolean {
   }
 }
 
-function openInstance(directory: string, instance: string): InstanceState {
-  const file = join(directory, `${instanceFileName(instance)}.json`);
-  let record = readRecord(file);
-  const write = (changed: ReadonlyMap<string, string>): void => {
-    const text = serialize(changed);
-    const own = [...changed].filter(([key]) => !key.startsWith(HOST_KEYS));
-    if (Buffer.byteLength(serialize(own)) > STATE_LIMIT_BYTES) {
-      throw new AgentError(
-        "generic",
-        `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
-      );
-    }
-    // A power cut can tear this write, so it is for the host's keys only.
-    if (own.length === 0 && record.size > 0 && !record.has(OWNER_KEY) && overwrite(file, text)) return;
+function pluginValues(record: ReadonlyMap<string, string>): (readonly [string, string])[] {
+  return [...record].filter(([key]) => !key.startsWith(HOST_KEYS));
+}
+
+class StoredState implements InstanceState {
+  readonly #directory: string;
+  readonly #instance: string;
+  readonly #file: string;
+  readonly #holdsLazyValues: boolean;
+  #record: Map<string, string>;
+  /** The file differs from `#record`. */
+  #isUnsaved = false;
+
+  constructor(directory: string, instance: string, holdsLazyValues: boolean) {
+    this.#directory = directory;
+    this.#instance = instance;
+    this.#file = join(directory, `${instanceFileName(instance)}.json`);
+    this.#holdsLazyValues = holdsLazyValues;
+    this.#record = readRecord(this.#file);
+  }
+
+  get(key: string): string | undefined {
+    return this.#record.get(key);
+  }
+
+  set(key: string, value: string, more: Readonly<Record<string, string>> = {}): void {
+    const values = [...Object.entries(more), [key, value] as const];
+    if (!this.#isUnsaved && values.every(([name, text]) => this.#record.get(name) === text)) return;
+
+    const changed = new Map([...this.#record, ...values]);
+    this.#checkSize(changed);
+    this.#write(changed);
+  }
+
+  setLazily(key: string, value: string): void {
+    if (!this.#holdsLazyValues) this.set(key, value);
+    if (this.#record.get(key) === value) return;
+
+    const changed = new Map(this.#record).set(key, value);
+    this.#checkSize(changed);
+    this.#record = changed;
+    this.#isUnsaved = true;
+  }
+
+  remove(...keys: readonly string[]): void {
+    if (!keys.some((key) => this.#record.has(key))) return;
+    for (const key of keys) this.#record.delete(key);
+    this.#isUnsaved = true;
+    this.flush();
+  }
+
+  forgetPlugin(): void {
+    const rest = new Map([...this.#record].filter(([key]) => key.startsWith(HOST_KEYS)));
+    if (rest.size < this.#record.size) this.#write(rest);
+  }
+
+  /** Never throws. */
+  flush(): void {
+    if (!this.#isUnsaved) return;
     try {
-      mkdirSync(directory, { recursive: true, mode: 0o700 });
-      writeFileAtomic(file, text, { mode: 0o600 });
+      if (this.#record.size === 0) removeFile(this.#file);
+      else this.#write(this.#record);
+      this.#isUnsaved = false;
+    } catch {
+      // A full disk must not fail a stop. Readers verify stale entries against the system.
+    }
+  }
+
+  #checkSize(changed: ReadonlyMap<string, string>): void {
+    if (Buffer.byteLength(serialize(pluginValues(changed))) <= STATE_LIMIT_BYTES) return;
+    throw new AgentError(
+      "generic",
+      `The state of ${this.#instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
+    );
+  }
+
+  #write(changed: Map<string, string>): void {
+    const text = serialize(changed);
+    const hasPluginValues = pluginValues(changed).length > 0;
+    // A power cut can tear an overwrite, so it is for the host's keys only.
+    const mayOverwrite = !hasPluginValues && this.#record.size > 0 && !this.#record.has(OWNER_KEY);
+    if (!mayOverwrite || !overwrite(this.#file, text)) this.#replace(text);
+
+    if (hasPluginValues) for (const path of [this.#file, this.#directory]) syncSoon(path);
+    this.#record = changed;
+    this.#isUnsaved = false;
+  }
+
+  #replace(text: string): void {
+    try {
+      mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+      writeFileAtomic(this.#file, text, { mode: 0o600 });
     } catch (error) {
       throw new AgentError(
         "generic",
-        `The state of ${instance} cannot be written (${systemCode(error)}): check ${directory}.`,
+        `The state of ${this.#instance} cannot be written (${systemCode(error)}): check ${this.#directory}.`,
       );
     }
-    if (own.length > 0) for (const path of [file, directory]) syncSoon(path);
-  };
-  return {
-    get: (key) => record.get(key),
-    set(key, value, more = {}) {
-      const changed = new Map([...record, ...Object.entries(more), [key, value]]);
-      write(changed);
-      record = changed;
-    },
-    remove(...keys) {
-      if (!keys.some((key) => record.has(key))) return;
-      for (const key of keys) record.delete(key);
-      try {
-        if (record.size === 0) removeFile(file);
-        else write(record);
-      } catch {
-        // A full disk must not fail a stop. Readers verify stale entries against the system.
-      }
-    },
-    forgetPlugin() {
-      const rest = new Map([...record].filter(([key]) => key.startsWith(HOST_KEYS)));
-      if (rest.size === record.size) return;
-      write(rest);
-      for (const key of [...record.keys()]) if (!rest.has(key)) record.delete(key);
-    },
-  };
+  }
 }
 
-/** The directory is created on the first write. */
-export function openStateStore(directory: string): StateStore {
-  const open = new Map<string, InstanceState>();
+/** The directory is created on the first write. With `holdsLazyValues`, call `flush` before the process exits. */
+export function openStateStore(directory: string, { holdsLazyValues = false } = {}): StateStore & { flush(): void } {
+  const open = new Map<string, StoredState>();
   return {
     of(instance) {
-      const known = open.get(instance) ?? openInstance(directory, instance);
+      const known = open.get(instance) ?? new StoredState(directory, instance, holdsLazyValues);
       open.set(instance, known);
       return known;
+    },
+    flush() {
+      for (const state of open.values()) state.flush();
     },
     instances() {
       try {

@@ -11,7 +11,7 @@ import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { errorText } from "../../os/errors.ts";
-import { markClosed } from "../package/closed.ts";
+import { markClosed } from "../package/known-closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
 import { FROM_SOURCE } from "../package/release-file.ts";
 import { PluginError } from "../plugin-error.ts";

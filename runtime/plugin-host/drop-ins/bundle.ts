@@ -10,7 +10,7 @@ import { given } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startUnprotected } from "../../os/scheduling-priority.ts";
-import { markClosed } from "../package/closed.ts";
+import { markClosed } from "../package/known-closed.ts";
 import { ownershipProblem } from "../package/ownership.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
 import { signatureFile } from "./scan.ts";

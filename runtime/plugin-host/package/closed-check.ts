@@ -6,17 +6,17 @@ import { isMainThread } from "node:worker_threads";
 import { errorText } from "../../os/errors.ts";
 import { startOrdinaryWorker } from "../../os/threads.ts";
 import { PluginError } from "../plugin-error.ts";
-import { isKnownClosed, markClosed, refuseOpenBundle } from "./closed.ts";
 import type { Refusal } from "./closed-worker.ts";
+import { isKnownClosed, markClosed } from "./known-closed.ts";
 
 /** A smaller bundle is parsed in less time than a thread takes to start. */
 const LARGE_BYTES = 128 * 1024;
 
 /** Rejects with the errors of `refuseOpenBundle`. */
 export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
-  // Other threads check before they begin their work: the network thread its transport, a module hook its plugin.
-  if (bytes.length < LARGE_BYTES || !isMainThread) return refuseOpenBundle(bytes, shown);
   if (isKnownClosed(bytes)) return;
+  // Other threads check before they begin their work: the network thread its transport, a module hook its plugin.
+  if (bytes.length < LARGE_BYTES || !isMainThread) return (await import("./closed.ts")).refuseOpenBundle(bytes, shown);
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });
   const [refusal]: Refusal[] = await once(worker, "message").catch((error: unknown) => {
     throw new PluginError("plugin-import", `${shown} could not be checked: ${errorText(error)}.`, {

@@ -3,12 +3,11 @@
 //
 // The check parses the bytes, because strings and templates can fool pattern matching. Results are cached by digest. Nodes call it through closed-check.ts.
 
-import { createHash } from "node:crypto";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
-import { setBounded } from "../bounded-map.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ALLOWED_MODULES, ALLOWED_TEXT } from "./allowed-modules.ts";
+import { isKnownClosed, markClosed } from "./known-closed.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { isTree, type ParsedModule, parseModule, type Tree } from "./parse-module.ts";
 
@@ -19,22 +18,6 @@ const MAX_DEPTH = 2_000;
 const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
-const MAX_CACHED_DIGESTS = 1_024;
-const closed = new Map<string, true>();
-
-function digestOf(bytes: Uint8Array): string {
-  return createHash("sha512").update(bytes).digest("base64");
-}
-
-/** Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also change this code. */
-export function markClosed(bytes: Uint8Array): void {
-  setBounded(closed, digestOf(bytes), true, MAX_CACHED_DIGESTS);
-}
-
-export function isKnownClosed(bytes: Uint8Array): boolean {
-  return closed.has(digestOf(bytes));
-}
-
 /** Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` (it could load something). `shown` begins the message. */
 export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   if (bytes.length > MAX_BUNDLE_BYTES) {
@@ -43,8 +26,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
       `${shown} has a bundle of ${bytes.length} bytes; ${MAX_BUNDLE_BYTES} are allowed.`,
     );
   }
-  const digest = digestOf(bytes);
-  if (closed.has(digest)) return;
+  if (isKnownClosed(bytes)) return;
   let text: string;
   try {
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -53,7 +35,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   }
   const problem = moduleProblem(text, shown);
   if (problem !== undefined) throw new PluginError("plugin-closed", `${shown} is refused: it ${problem}.`);
-  setBounded(closed, digest, true, MAX_CACHED_DIGESTS);
+  markClosed(bytes);
 }
 
 /** A clause about what the module could load, if anything. `shown` begins the message of a syntax error. */

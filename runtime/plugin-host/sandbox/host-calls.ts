@@ -127,7 +127,11 @@ const bindAddress = Form(
 const METHODS: readonly HostMethod[] = [
   ...IO_METHODS,
   method("state.get", Form({ key: Text() }), ({ state }, { key }) => state.get(key)),
-  method("state.set", Form({ key: Text(), value: Text() }), ({ state }, { key, value }) => state.set(key, value)),
+  method(
+    "state.set",
+    Form({ key: Text(), value: Text(), options: Optional(Form({ lazy: Optional(Flag()) })) }),
+    ({ state }, { key, value, options }) => state.set(key, value, options),
+  ),
   method("state.remove", Form({ key: Text() }), ({ state }, { key }) => state.remove(key)),
   method(
     "run",

@@ -1,9 +1,12 @@
-// Reads a guest's private memory from /proc. Under bubblewrap, the guest is a grandchild.
+// Reads a guest's private memory from /proc, and has it return what is free. Under bubblewrap, the guest is a grandchild.
 
+import { constants } from "node:os";
 import { procText } from "../../os/processes/proc.ts";
 
 const PAGE_BYTES = 4_096;
 const MAXIMUM_GENERATIONS = 4;
+/** Later than the operations for which a process was started: a trim pauses it for some milliseconds. */
+const TRIM_AFTER_MS = 10_000;
 
 export function processTree(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
   const children = generations === 0 ? "" : (procText(`${pid}/task/${pid}/children`) ?? "");
@@ -19,4 +22,24 @@ export function privateBytes(pids: readonly number[]): number {
     pages += Number(resident) - Number(shared);
   }
   return pages * PAGE_BYTES;
+}
+
+/** At SIGUSR2, Deno returns the memory with which it has parsed the plugin. A runtime without a handler would die, and is left alone. */
+function trimMemory(pid: number): void {
+  const caught = /^SigCgt:\s+([\da-f]+)$/m.exec(procText(`${pid}/status`) ?? "")?.[1] ?? "0";
+  if (((BigInt(`0x${caught}`) >> BigInt(constants.signals.SIGUSR2 - 1)) & 1n) === 0n) return;
+  try {
+    process.kill(pid, "SIGUSR2");
+  } catch {
+    // It has just exited, or belongs to another user.
+  }
+}
+
+/** Trims a sandbox once, between its calls. Returns a function that cancels that. */
+export function trimSoon(pid: number, isBusy: () => boolean): () => void {
+  const timer = setTimeout(() => {
+    if (isBusy()) timer.refresh();
+    else trimMemory(processTree(pid).at(-1) ?? pid);
+  }, TRIM_AFTER_MS).unref();
+  return () => clearTimeout(timer);
 }

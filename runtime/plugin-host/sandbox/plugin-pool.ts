@@ -1,5 +1,5 @@
-// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on the first call, and is then kept. An
-// unused plugin is started only briefly, to read its manifest.
+// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on the first call, and is then kept, except
+// for that of an idle agent. An unused plugin is started only briefly, to read its manifest.
 
 import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -26,6 +26,7 @@ import { retryLateStart } from "./late-start.ts";
 import { killLeftovers } from "./leftovers.ts";
 import { PluginProcess } from "./plugin-process.ts";
 import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
+import type { Residency } from "./residency.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
 const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is set";
@@ -63,6 +64,8 @@ export interface PluginPoolOptions extends Omit<LoaderOptions, "evaluate"> {
   readonly onEvent: (event: PluginEvent) => void;
   /** Makes each process wait for a debugger. Never set on a node. */
   readonly debugging?: Debugging;
+  /** Without it, no process exits for being idle. */
+  readonly residency?: Residency;
 }
 
 function reportConfinement(
@@ -76,8 +79,15 @@ function reportConfinement(
   onEvent({ kind: "plugin", code: "plugins-run-as-root", text, severity: "warning" });
 }
 
+/** Only sandboxed agents: a fence must not wait for a process, and code with full trust may work between its calls. */
+function allowIdleExit(residency: Residency, { manifest: { kind, name }, pluginProcess }: RunningPlugin): void {
+  if (kind !== "resource-agent") return;
+  residency.add(pluginProcess, name);
+  pluginProcess.exitWhenIdle({ timers: residency.timers, isNeeded: () => residency.hasResources(name) });
+}
+
 /** Starts plugin processes, and reports their confinement. */
-function createStarter({ directory, policy, apis, log, onEvent, debugging }: PluginPoolOptions) {
+function createStarter({ directory, policy, apis, log, onEvent, debugging, residency }: PluginPoolOptions) {
   mkdirSync(directory, { recursive: true, mode: 0o755 });
   killLeftovers(directory);
   const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
@@ -123,12 +133,16 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging }: Plu
       startTurn,
       log: (level, output) => log({ level, text: output, plugin: shown }),
       onEnded: (output) => onEvent({ kind: "plugin", code: "plugin-ended", text: output, severity: "error" }),
-      onClosed: () => void all.delete(pluginProcess),
+      onClosed() {
+        all.delete(pluginProcess);
+        residency?.remove(pluginProcess);
+      },
       ...given({ apis, debugComments, fullTrust }),
     });
     all.add(pluginProcess);
     const manifest = await pluginProcess.describe();
     if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
+    else if (residency !== undefined) allowIdleExit(residency, { pluginProcess, manifest });
     return { pluginProcess, manifest };
   };
   const confinement = (): Omit<PluginsStatus, "used"> => ({
@@ -145,9 +159,8 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging }: Plu
   };
 }
 
-/** A process without a pid is being restarted. */
 function asUsed({ pluginProcess, ...used }: UsedPlugin & { readonly pluginProcess?: PluginProcess }): UsedPlugin {
-  return pluginProcess !== undefined && pluginProcess.pid === undefined ? { ...used, state: "starting" } : used;
+  return pluginProcess?.isReady === false ? { ...used, state: "starting" } : used;
 }
 
 function fullTrustOf(references: ReadonlySet<string>): Pick<PluginsStatus, "fullTrust"> {

@@ -1,13 +1,14 @@
 // Supervises one plugin's process. After an unexpected exit it starts another (restarts.ts), and retries the calls that had not begun or are idempotent. A
 // process gets no calls while a ping is unanswered.
 //
-// The first process defines the manifest. A later one with a different manifest is refused.
+// The first process defines the manifest. A later one with a different manifest is refused. An agent's process may also exit because it is idle (residency.ts).
 
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { unlessAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { setBounded } from "../bounded-map.ts";
 import type { Caller } from "../capabilities/context.ts";
@@ -15,6 +16,8 @@ import { API_VERSIONS } from "../catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
+import { IdleExit, type IdleExitDeps, KEEP_BRIEFLY_MS, KEEP_MS } from "./idle-exit.ts";
+import { trimSoon } from "./memory.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
 import type { GuestProgram } from "./program.ts";
 import { Restarts } from "./restarts.ts";
@@ -88,6 +91,11 @@ export class PluginProcess {
   #waiting = 0;
   #lastEnd = "";
   #closed = false;
+  #idleExit: IdleExit | undefined;
+  #isIdle = false;
+  #hasFailedToResume = false;
+  #exiting: Promise<void> | undefined;
+  #resuming: Promise<void> | undefined;
   readonly #redactors = new Map<string, (text: string) => string>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
@@ -110,6 +118,53 @@ export class PluginProcess {
 
   get pid(): number | undefined {
     return this.#session?.pid;
+  }
+
+  /** False while it is restarted after an unexpected exit. */
+  get isReady(): boolean {
+    return this.#isIdle || this.pid !== undefined;
+  }
+
+  /** It has exited because it had nothing to do. The next call starts it again. */
+  get isIdle(): boolean {
+    return this.#isIdle;
+  }
+
+  /** From now on, the process exits when it has had no calls for a while, unless it is needed. */
+  exitWhenIdle({ timers, isNeeded }: Omit<IdleExitDeps, "exit">): void {
+    this.#idleExit = new IdleExit({
+      timers,
+      isNeeded: () => this.busy || this.#resuming !== undefined || !this.isReady || isNeeded(),
+      exit: () => {
+        this.#isIdle = true;
+        this.#exiting = this.#stopSession();
+      },
+    });
+    this.#idleExit.keepFor(KEEP_MS);
+  }
+
+  /** Ends or postpones an idle exit. Rejects with PluginError, as if the plugin were not installed; the next call then tries again. */
+  resume(keepMs = KEEP_MS): Promise<void> {
+    if (this.#closed) return Promise.resolve();
+    this.#idleExit?.keepFor(keepMs);
+    if (!this.#isIdle) return Promise.resolve();
+
+    this.#resuming ??= this.#startAfterIdle().finally(() => {
+      this.#resuming = undefined;
+    });
+    return this.#resuming;
+  }
+
+  async #startAfterIdle(): Promise<void> {
+    try {
+      await this.#startFirst();
+      this.#hasFailedToResume = false;
+    } catch (error) {
+      const text = `The process of ${this.#shown} cannot be started: ${oneLine(errorText(error), 300)}.`;
+      if (!this.#closed && !this.#hasFailedToResume) this.#deps.onEnded(text);
+      this.#hasFailedToResume = true;
+      throw new PluginError("plugin-import", text, { isTransient: this.#closed, cause: error });
+    }
   }
 
   /** Starts the first process and returns the manifest. Rejects with PluginError, and then leaves nothing running. */
@@ -135,8 +190,10 @@ export class PluginProcess {
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { lifetime } = caller;
     const announce = !IDEMPOTENT.has(member);
+    const keepMs = member === "preflight" ? KEEP_BRIEFLY_MS : KEEP_MS;
     this.#calls += 1;
     try {
+      if (this.#isIdle) await unlessAborted(this.resume(keepMs), lifetime.signal);
       for (let attempts = 1; ; ) {
         if (this.#session?.busy === true && CRITICAL.has(member)) this.#session.ping();
         const session = this.#session?.isAvailable === true ? this.#session : await this.#available(lifetime.signal);
@@ -163,6 +220,7 @@ export class PluginProcess {
     } finally {
       this.#calls -= 1;
       if (this.#calls === 0) this.#watch?.cancelPoll();
+      if (!this.#closed) this.#idleExit?.keepFor(keepMs);
     }
   }
 
@@ -181,9 +239,10 @@ export class PluginProcess {
   async close(): Promise<void> {
     this.#closed = true;
     this.#restarts.stop();
+    this.#idleExit?.stop();
     this.#changed();
     await this.#starting?.catch(() => undefined);
-    await this.#stopSession();
+    await Promise.all([this.#stopSession(), this.#exiting]);
     this.#deps.onClosed?.();
   }
 
@@ -251,12 +310,15 @@ export class PluginProcess {
       onPong: () => this.#changed(),
       ended: (why) => {
         watch?.stop();
+        cancelTrim?.();
         this.#ended(session, why);
       },
     });
     const isBusy = (): boolean => this.busy || this.#session !== session;
     // In a debugger, nothing but the heap is limited.
     const watch = this.#deps.debugComments === undefined ? watchGuest(session, this.#limitMiB, isBusy) : undefined;
+    const { pid } = session;
+    const cancelTrim = pid !== undefined && program.confinement === "sandboxed" ? trimSoon(pid, isBusy) : undefined;
     try {
       const { debugComments } = this.#deps;
       const request = {
@@ -272,6 +334,7 @@ export class PluginProcess {
       throw error;
     }
     this.#session = session;
+    this.#isIdle = false;
     this.#watch = watch;
     this.#restarts.began();
     return session;

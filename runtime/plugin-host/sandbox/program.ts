@@ -57,6 +57,8 @@ export const DENO_ENVIRONMENT = {
   NO_COLOR: "1",
   // Otherwise the memory of parsing a large bundle is never reused.
   MALLOC_ARENA_MAX: "1",
+  // See memory.ts.
+  DENO_USR2_MEMORY_TRIM: "1",
 };
 
 /** V8's options for a heap. Without the second, a busy plugin keeps some 60 MiB of garbage, which counts against its memory limit. */

@@ -202,7 +202,7 @@ export class AgreedPlugins implements PluginTrust {
     return wanted.map(([, { locked, present, problem }]): UsedPlugin => {
       const { kind, name } = locked;
       const plugin = isPluginKind(kind) ? referenceOf(kind, name) : `${kind} ${name}`;
-      const runs = present?.pluginProcess?.pid !== undefined;
+      const runs = present?.pluginProcess?.isReady === true;
       const refused = present === undefined && problem !== undefined;
       return {
         plugin,

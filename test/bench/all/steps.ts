@@ -12,8 +12,8 @@ export interface Step {
 }
 
 export const STEPS: readonly Step[] = [
-  { name: "takeover", options: "", expectedSeconds: 190, compares: true },
-  { name: "recovery", options: "--runs 1", expectedSeconds: 110, compares: true },
+  { name: "takeover", options: "", expectedSeconds: 295, compares: true },
+  { name: "recovery", options: "--runs 1", expectedSeconds: 145, compares: true },
   { name: "live", options: "", expectedSeconds: 550, compares: true },
   { name: "footprint", options: "", expectedSeconds: 170, compares: true, isOnShippedNode: true },
   { name: "commands", options: "", expectedSeconds: 95, compares: true, isOnShippedNode: true },

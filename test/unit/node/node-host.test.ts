@@ -33,6 +33,7 @@ const change = { id: "c1", edits: [], who: "me", why: "test" };
 function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], readonly NodeEffect[]>> = {}) {
   const inputs: NodeInput[] = [];
   const told: string[] = [];
+  const expected: number[] = [];
   const lines: string[] = [];
   const ends: { code: number; text: string }[] = [];
   let events: NetworkListener = { message: () => {}, died: () => {} };
@@ -75,6 +76,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     hintFor: () => Promise.resolve(""),
     check: () => Promise.resolve([]),
     keepReady: () => undefined,
+    expectResources: () => expected.push(performance.now()),
+    isIdle: () => false,
     inFlight: () => [],
     callsAfter: async () => ({ calls: [], last: 0 }),
     secretNames: async () => new Set(),
@@ -150,7 +153,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const host = new NodeHost(parts);
   host.start();
   t.after(() => host.bug("the test is over"));
-  return { host, inputs, told, lines, ends, events, kinds: () => inputs.map((input) => input.type) };
+  return { host, inputs, told, expected, lines, ends, events, kinds: () => inputs.map((input) => input.type) };
 }
 
 /** Stalls this thread for that long. */
@@ -176,6 +179,14 @@ test("outcomes of calls and writes come back as inputs", async (t) => {
     { type: "persist-failed", id: 2, code: "ENOSPC", text: "no room" },
     { type: "plugin-outcome", kind: "resource-agent", id: 7, outcome: { outcome: "done" } },
   ]);
+});
+
+test("a late heartbeat starts the idle agents, and decides nothing", (t) => {
+  const { events, inputs, expected } = makeHost(t);
+  const before = expected.length;
+  events.message({ type: "late" });
+  assert.equal(expected.length, before + 1);
+  assert.deepEqual(inputs, []);
 });
 
 test("messages of members are decoded; invalid ones are counted and reported", (t) => {

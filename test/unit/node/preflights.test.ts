@@ -7,7 +7,7 @@ import { parseXml } from "../../../runtime/compat/xml.ts";
 import { withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
 import { isBookkeeping } from "../../../runtime/model/records/resource-report.ts";
-import { Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
+import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
 import { nodeState, transientPairs } from "../../../runtime/services/attributes/edits.ts";
 
 const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };
@@ -38,7 +38,7 @@ function cibOf({ resources, constraints = "", properties = "", running = [] }, v
 /** A node in virtual time. Each check takes 10 ms, and updates are committed at once. */
 function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), featureLevel = 6) {
   const timers = new Set<{ atMs: number; call: () => void }>();
-  const node = { checked: [], writes: [], pendingResources: [], mostAtOnce: 0 };
+  const node = { checked: [], writes: [], pendingResources: [], idleAgents: [], mostAtOnce: 0 };
   let [nowMs, atOnce, value] = [0, 0, null];
 
   const after = (delayMs, call) => {
@@ -66,6 +66,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), feat
   };
   const plugins = {
     secretNames: async () => new Set(["key"]),
+    isIdle: ({ type }) => node.idleAgents.includes(type),
     async preflight({ resource: { id } }) {
       node.checked.push(id);
       atOnce += 1;
@@ -128,6 +129,22 @@ test("rounds repeat, and write only when a result changes", async () => {
   const refreshed = node.preflights.refresh().then(() => node.state("app"));
   await node.pass();
   assert.deepEqual([await refreshed, node.writes.length], ["ready", 2]);
+});
+
+test("an idle agent is started only for every fifth round, unless it has found a problem or somebody asks", async () => {
+  const resources = primitive("awake") + primitive("well", "nginx") + primitive("broken", "nginx");
+  const node = start({ resources }, (id) => (id === "broken" ? lacks("local") : { result: "ready", paths: [] }));
+  await node.pass();
+  node.idleAgents.push("nginx");
+  node.checked.length = 0;
+  const counts = () => ["awake", "well", "broken"].map((id) => node.checked.filter((one) => one === id).length);
+
+  await node.pass(2 * IDLE_ROUNDS * ROUND_MS);
+  assert.deepEqual(counts(), [2 * IDLE_ROUNDS, 2, 2 * IDLE_ROUNDS]);
+
+  void node.preflights.refresh();
+  await node.pass();
+  assert.equal(counts()[1], 3);
 });
 
 test("the age is that of the oldest check, and a round renews it", async () => {

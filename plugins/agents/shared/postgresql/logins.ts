@@ -37,7 +37,7 @@ export async function checkLogins(ctx: Ctx): Promise<Logins> {
   const refusals = (await Promise.all(peers.map(({ node }) => refusal(ctx, node)))).flat();
   const refusedBy = refusals.map(({ node }) => node);
   const logins = { checkedMs: Date.now(), refusedBy, reason: refusals[0]?.reason ?? "" };
-  await ctx.state.set(LOGINS, JSON.stringify(logins));
+  await ctx.state.set(LOGINS, JSON.stringify(logins), { lazy: true });
   return logins;
 }
 

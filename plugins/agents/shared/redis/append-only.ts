@@ -1,11 +1,11 @@
-// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor, but the file grows by the same commands as the
+// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a write, but the file grows by the same commands as the
 // replication stream. So the bytes after the marker are a lower bound of what the primary wrote since: only pings and acknowledgements are not in the file.
 
 import type { Position } from "../replication/record.ts";
 import { appendOnlyPaths } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 
-/** State key: the last marker that this node wrote, the file's size at its offset, and the time in seconds. */
+/** State key: the last marker that this node wrote, and of the last reading since: the file's size, the time in seconds and the offset. */
 const MARKED_SIZE = "marked-size";
 
 export interface AppendOnlyFile {
@@ -20,12 +20,13 @@ interface Server {
   readonly hasBacklog: boolean;
 }
 
-/** Called after the primary has written a marker for this reading. */
-export async function recordFileSize({ state }: Ctx, server: Server, { history, offset }: Position): Promise<void> {
+/** Called after the primary has written a marker for this reading. `idleOffset`: the reading's offset, if the marker was left as it is. */
+export async function recordFileSize(ctx: Ctx, server: Server, marker: Position, idleOffset?: number): Promise<void> {
   // Without a backlog, the offset does not count bytes.
   if (server.appendOnlyFile === undefined || !server.hasBacklog) return;
   const { bytes, readAtMs } = server.appendOnlyFile;
-  await state.set(MARKED_SIZE, [history, offset, bytes, Math.floor(readAtMs / 1_000)].join(" "));
+  const words = [marker.history, marker.offset, bytes, Math.floor(readAtMs / 1_000), idleOffset ?? marker.offset];
+  await ctx.state.set(MARKED_SIZE, words.join(" "), { lazy: idleOffset !== undefined });
 }
 
 /** A rewrite changes the size, and the manifest. True if that is not known. */
@@ -39,10 +40,11 @@ async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean
 
 /** The position of a server that has restarted with this marker. */
 export async function positionAfter(ctx: Ctx, marker: Position, { appendOnlyFile }: Server): Promise<Position> {
-  const [history, offset, bytes, epochSeconds] = (await ctx.state.get(MARKED_SIZE))?.split(" ") ?? [];
+  const [history, offset, bytes, epochSeconds, readOffset = offset] =
+    (await ctx.state.get(MARKED_SIZE))?.split(" ") ?? [];
   if (appendOnlyFile === undefined || history !== marker.history || Number(offset) !== marker.offset) return marker;
 
   const tailBytes = appendOnlyFile.bytes - Number(bytes);
-  if (tailBytes <= 0 || (await isRewrittenSince(ctx, Number(epochSeconds)))) return marker;
-  return { ...marker, offset: marker.offset + tailBytes };
+  if (tailBytes < 0 || (await isRewrittenSince(ctx, Number(epochSeconds)))) return marker;
+  return { ...marker, offset: Number(readOffset) + tailBytes };
 }

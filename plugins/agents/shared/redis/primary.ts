@@ -22,6 +22,7 @@ import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { type Reading, read, recordMembership, replicaOf } from "./server.ts";
+import { isUnwrittenSince, recordWrites } from "./writes.ts";
 
 /** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
 const ACKNOWLEDGE_TIMEOUT_MS = 100;
@@ -91,14 +92,33 @@ async function storeMarker(
   return value !== undefined && (await storeMarker(redis, marker, [...before, set("0")], [set(value), ...after]));
 }
 
+/** Only a write shows for certain whether the server accepts one. */
+async function mayRefuseWrites(redis: Connection, reading: Reading): Promise<boolean> {
+  const { canPersist, isAboveMaxMemory, goodReplicas } = reading;
+  if (!canPersist || isAboveMaxMemory) return true;
+  return goodReplicas !== undefined && goodReplicas < (await neededReplicas(redis));
+}
+
 /** Resolves with the reason for which the server refuses the writes of clients, if it does. */
 async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<string | undefined> {
+  const { marker, hasKeys, appendOnlyFile } = reading;
+  const isCurrent = marker?.history === position.history && (await isUnwrittenSince(ctx, marker, reading));
+  if (isCurrent && !(await mayRefuseWrites(redis, reading))) {
+    await recordWrites(ctx, marker, reading, 0);
+    await recordFileSize(ctx, reading, marker, position.offset);
+    await recordMembership(ctx, true);
+    await recordHighWater(ctx, marker);
+    return undefined;
+  }
+
   const next = nextMarker(reading, position);
   const limits: string[] = [];
   const isError = !(await storeMarker(redis, next, [], [], (limit) => limits.push(limit)));
-  if (!isError) await recordFileSize(ctx, reading, next);
+  if (!isError) {
+    await recordWrites(ctx, next, reading, 1);
+    await recordFileSize(ctx, reading, next);
+  }
 
-  const { marker, hasKeys, appendOnlyFile } = reading;
   // After a crash, a snapshot without a marker would count as a foreign database.
   if (!isError && marker === undefined && hasKeys && appendOnlyFile === undefined)
     await redis.attempt("BGSAVE", "SCHEDULE");

@@ -33,6 +33,11 @@ export interface Reading extends Data {
   readonly isUnwritten: boolean;
   readonly appendOnlyFile: AppendOnlyFile | undefined;
   readonly canPersist: boolean;
+  /** The number of writes since the snapshot that ended at this time. */
+  readonly unsaved: { readonly writes: number; readonly sinceSeconds: number };
+  readonly isAboveMaxMemory: boolean;
+  /** Those that count for `min-replicas-to-write`; undefined without that limit. */
+  readonly goodReplicas: number | undefined;
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
 }
 
@@ -108,6 +113,12 @@ export async function read(redis: Connection): Promise<Reading> {
     isUnwritten: offset === Number(value("second_repl_offset")) - 1,
     appendOnlyFile: value("aof_enabled") === "1" ? { bytes, readAtMs } : undefined,
     canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
+    unsaved: {
+      writes: Number(value("rdb_changes_since_last_save")),
+      sinceSeconds: Number(value("rdb_last_save_time")),
+    },
+    isAboveMaxMemory: Number(value("maxmemory")) > 0 && Number(value("used_memory")) >= Number(value("maxmemory")),
+    goodReplicas: value("min_slaves_good_slaves") === "" ? undefined : Number(value("min_slaves_good_slaves")),
     replicas: replicas.map(([, address = "", acknowledged]) => ({ address, offset: Number(acknowledged) })),
   };
 }

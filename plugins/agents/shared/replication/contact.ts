@@ -58,7 +58,9 @@ export async function recordContact(ctx: Instance, primary: Peer, silenceMs: num
     (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
   await leaveSyncIfSilent(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
   const dueMs = nowMs + Math.max(ctx.params.maxLag, 2 * (await ctx.schedule.intervalMs()));
-  await ctx.state.set(CONTACT, JSON.stringify({ term, heardMs, isInMaintenance, dueMs } satisfies Contact));
+  // While all is well only the times change, and earlier ones never keep a replica in sync for longer.
+  const lazy = silenceMs !== undefined && !isInMaintenance && stored?.term === term && !stored.isInMaintenance;
+  await ctx.state.set(CONTACT, JSON.stringify({ term, heardMs, isInMaintenance, dueMs } satisfies Contact), { lazy });
   if (isInMaintenance) await ctx.schedule.recheck(RECHECK_MS);
 }
 

@@ -73,7 +73,9 @@ async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<
   const args = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
   const times = new Map(args.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
   for (const node of nodes) times.set(node, nowMs);
-  if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, [...times].map((pair) => pair.join("=")).join(" "));
+  // Earlier times, as after a crash, only take a replica that is behind out of sync sooner.
+  const text = [...times].map((pair) => pair.join("=")).join(" ");
+  if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, text, { lazy: true });
   // A clock that was set back must not keep a replica in sync.
   return new Map([...times].filter(([, timeMs]) => timeMs <= nowMs).map(([node, timeMs]) => [node, nowMs - timeMs]));
 }

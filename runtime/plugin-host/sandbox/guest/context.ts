@@ -47,16 +47,22 @@ function cryptoOf(callHost: BindMethod): HostCrypto {
   return { encrypt: perform("crypto.encrypt"), decrypt: perform("crypto.decrypt") };
 }
 
+/** The maximum of `setTimeout`. */
+const LONGEST_SLEEP_MS = 2_147_483_647;
+
+/** Not with `setTimeout`, for which Deno loads much of its Node.js layer. */
 function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const onAbort = (): void => {
-      clearTimeout(timer);
-      reject(signal.reason);
-    };
-    const timer = setTimeout(() => {
+    const timeout = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(ms) || 1), LONGEST_SLEEP_MS));
+    const onTimeout = (): void => {
       signal.removeEventListener("abort", onAbort);
       resolve();
-    }, ms);
+    };
+    const onAbort = (): void => {
+      timeout.removeEventListener("abort", onTimeout);
+      reject(signal.reason);
+    };
+    timeout.addEventListener("abort", onTimeout, { once: true });
     signal.addEventListener("abort", onAbort, { once: true });
   });
 }

@@ -76,8 +76,8 @@ async function importModulesOf(source: string): Promise<object> {
 export async function lockDownGlobals(source: string, console: object): Promise<void> {
   const needed = await importModulesOf(source);
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
-  // Deno initialises many kept globals on first access, and needs the removed ones for that.
-  for (const name of kept) {
+  // Deno initialises many kept globals on first access, and may use the removed ones for that. All together take 4 MiB, so only the named ones are loaded now.
+  for (const name of [...kept].filter((one) => new RegExp(`\\b${one}\\b`).test(source))) {
     const value: unknown = Reflect.get(globalThis, name);
     if (value !== undefined) Reflect.defineProperty(globalThis, name, { value, writable: true, configurable: true });
   }

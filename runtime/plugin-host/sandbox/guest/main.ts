@@ -23,6 +23,7 @@ import { hasFullTrust } from "./full-trust.ts";
 import { hostError } from "./host-error.ts";
 import { lockDownGlobals } from "./lockdown.ts";
 import { openPipe } from "./pipe.ts";
+import { fromBase64 } from "./requests.ts";
 import { Stacks } from "./stack.ts";
 
 interface Waiting {
@@ -229,7 +230,7 @@ function handleNotification(method: unknown, params: Record<string, unknown>): v
     return;
   }
   if (method === "received") {
-    const bytes = new Uint8Array(Buffer.from(String(params["bytes"]), "base64"));
+    const bytes = fromBase64(params["bytes"]);
     sockets.get(Number(params["socket"]))?.receive(bytes, String(params["address"]), Number(params["port"]));
   }
 }

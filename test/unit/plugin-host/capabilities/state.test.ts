@@ -32,6 +32,34 @@ test("oversized state is refused, and nothing is changed", () => {
   assert.deepEqual([state.get("a"), state.get("b")], ["1", undefined]);
 });
 
+test("an unchanged value is not written, and a lazy one only with another change or a flush", () => {
+  const store = openStateStore(directory, { holdsLazyValues: true });
+  const state = store.of("quiet");
+  const stored = (key: string) => openStateStore(directory).of("quiet").get(key);
+  const inode = () => statSync(join(directory, "quiet.json")).ino;
+  state.set("role", "primary");
+  const first = inode();
+
+  state.set("role", "primary");
+  state.setLazily?.("seen", "1");
+  assert.deepEqual([inode(), state.get("seen"), stored("seen")], [first, "1", undefined]);
+
+  state.set("seen", "1");
+  assert.equal(stored("seen"), "1");
+  state.setLazily?.("seen", "2");
+  state.remove("role");
+  assert.equal(stored("seen"), "2");
+  state.setLazily?.("seen", "3");
+  store.flush();
+  assert.equal(stored("seen"), "3");
+  assert.throws(() => state.setLazily?.("seen", "x".repeat(70_000)), { code: "generic" });
+});
+
+test("a process that lives for one call writes lazy values at once", () => {
+  openStateStore(directory).of("brief").setLazily?.("seen", "1");
+  assert.equal(openStateStore(directory).of("brief").get("seen"), "1");
+});
+
 test("a damaged file is not read as state", () => {
   writeFileSync(join(directory, "torn.json"), '{"a": "1');
   assert.equal(openStateStore(directory).of("torn").get("a"), undefined);

@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { isKnownClosed, markClosed, refuseOpenBundle } from "../../../../runtime/plugin-host/package/closed.ts";
+import { refuseOpenBundle } from "../../../../runtime/plugin-host/package/closed.ts";
 import { checkClosed } from "../../../../runtime/plugin-host/package/closed-check.ts";
+import { isKnownClosed, markClosed } from "../../../../runtime/plugin-host/package/known-closed.ts";
 import { MAX_BUNDLE_BYTES } from "../../../../runtime/plugin-host/package/limits.ts";
 
 async function check(code: string): Promise<void> {

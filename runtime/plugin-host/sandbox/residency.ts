@@ -1,0 +1,46 @@
+// Which sandboxes of a node may be absent. An agent's exits while the node runs none of its resources, and starts again when a resource may come.
+// See docs/internals/optimisations.md.
+
+import type { Timers } from "../../kernel/driver.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import { isNative } from "../../services/executor/ocf.ts";
+import type { PluginReference } from "../types.ts";
+import type { PluginProcess } from "./plugin-process.ts";
+
+type AgentProcess = Pick<PluginProcess, "isIdle" | "resume">;
+
+export class Residency {
+  readonly timers: Pick<Timers, "after" | "nowMs">;
+  /** Whether a resource of this agent may run on the node. Its stop must never depend on the start of a process. */
+  readonly hasResources: (agent: string) => boolean;
+  /** With the name of its agent. During an update, an agent has two. */
+  readonly #processes = new Map<AgentProcess, string>();
+  #configured: ReadonlySet<string> = new Set();
+
+  constructor(timers: Residency["timers"], hasResources: Residency["hasResources"]) {
+    this.timers = timers;
+    this.hasResources = hasResources;
+  }
+
+  add(agentProcess: AgentProcess, agent: string): void {
+    this.#processes.set(agentProcess, agent);
+  }
+
+  remove(agentProcess: AgentProcess): void {
+    this.#processes.delete(agentProcess);
+  }
+
+  configure(used: readonly PluginReference[]): void {
+    this.#configured = new Set(used.filter(({ kind }) => kind === "resource-agent").map(({ name }) => name));
+  }
+
+  isIdle(resource: AgentCall["resource"]): boolean {
+    return isNative(resource) && [...this.#processes].some(([{ isIdle }, agent]) => isIdle && agent === resource.type);
+  }
+
+  /** Starts the agents of all configured resources. A process reports its own failure. */
+  expectResources(): void {
+    for (const [agentProcess, agent] of this.#processes)
+      if (this.#configured.has(agent)) agentProcess.resume().catch(() => undefined);
+  }
+}

@@ -1,0 +1,36 @@
+// Which changes of the cluster make a node start its idle agents.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { PluginDemand } from "../../../runtime/node/plugin-demand.ts";
+
+const CONFIGURATION = `<configuration><resources><primitive id="web" class="ocf" provider="systole" type="nginx"/></resources></configuration>`;
+
+function cibOf(configuration: Element, attributes: Readonly<Record<string, string>>): Element {
+  const pairs = Object.entries(attributes).map(
+    ([name, value]) => `<nvpair id="${name}" name="${name}" value="${value}"/>`,
+  );
+  const status = parseXml(`<status><node_state id="2"><transient_attributes id="2">
+    <instance_attributes id="s">${pairs.join("")}</instance_attributes></transient_attributes></node_state></status>`);
+  return { ...parseXml("<cib/>"), children: [configuration, status] };
+}
+
+test("a new configuration, a shutdown and a lost carrier announce resources; reports and scores do not", () => {
+  let count = 0;
+  const demand = new PluginDemand({ keepReady: () => undefined, expectResources: () => (count += 1) });
+  const announces = (cib: Element): boolean => {
+    const before = count;
+    demand.changed(cib, undefined);
+    return count > before;
+  };
+  const configuration = parseXml(CONFIGURATION);
+  announces(cibOf(configuration, {}));
+
+  assert.equal(announces(cibOf(configuration, { "master-db": "100", "systole-report-db": "{}" })), false);
+  assert.equal(announces(cibOf(configuration, { "systole-carrier-ip": "unsteady" })), true);
+  assert.equal(announces(cibOf(configuration, { "systole-carrier-ip": "unsteady", "master-db": "5" })), false);
+  assert.equal(announces(cibOf(configuration, { shutdown: "1" })), true);
+  assert.equal(announces(cibOf(parseXml(CONFIGURATION), { shutdown: "1" })), true);
+});
