@@ -334,9 +334,7 @@ export class NodeHost {
         this.#cibChanged(effect.cib);
         break;
       case "standing":
-        this.#keepPluginsReady();
-        this.#unfencing.check();
-        this.events.changed();
+        this.#standingChanged();
         break;
       case "event":
         this.#recorder.add(effect.event);
@@ -364,6 +362,12 @@ export class NodeHost {
     this.#keepPluginsReady();
     this.#readiness.changed();
     this.#deps.plugins.trust.lockChanged(cib);
+    this.events.changed();
+  }
+
+  #standingChanged(): void {
+    this.#demand.changed(this.cib, this.standing);
+    this.#unfencing.check();
     this.events.changed();
   }
 

@@ -5,28 +5,31 @@ import type { QuorumState } from "../kernel/messages.ts";
 import { CARRIER_PREFIX } from "../model/records/carrier.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
+import { transientPairs } from "../services/attributes/edits.ts";
 
 /** Others, such as reports and promotion scores, change while everything stays where it is. */
 const LEAVING = new Set(["shutdown", "standby", "terminate"]);
 
-const signsBySet = new WeakMap<Element, string>();
+/** By the element of a node's transient attributes, which few changes replace. */
+const knownSigns = new WeakMap<Element, string>();
 
-function signsIn(set: Element): string {
-  const known = signsBySet.get(set);
-  if (known !== undefined) return known;
+function signsOf(cib: Element, state: Element): string {
+  const attributes = childNamed(state, "transient_attributes");
+  if (attributes === undefined) return "";
 
-  const signs = set.children
-    .filter(({ attributes: { name = "" } }) => LEAVING.has(name) || name.startsWith(CARRIER_PREFIX))
-    .map(({ attributes: { id, value } }) => `${id}=${value} `)
-    .join("");
-  signsBySet.set(set, signs);
+  const signs =
+    knownSigns.get(attributes) ??
+    transientPairs(cib, state.attributes["id"] ?? "")
+      .filter(({ attributes: { name = "" } }) => LEAVING.has(name) || name.startsWith(CARRIER_PREFIX))
+      .map(({ attributes: { id, value } }) => `${id}=${value} `)
+      .join("");
+  knownSigns.set(attributes, signs);
   return signs;
 }
 
 function attributeSigns(cib: Element): string {
   return childrenNamed(childNamed(cib, "status"), "node_state")
-    .flatMap((state) => childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes"))
-    .map(signsIn)
+    .map((state) => signsOf(cib, state))
     .join("");
 }
 

@@ -57,8 +57,12 @@ test("only model/ and the scheduler interpret attribute sets", () => {
   assert.deepEqual(obsolete, [], "these need no exception any more");
 });
 
+/** Its `sleep` is no deadline, and the only other timer of Deno costs memory. */
+const GUEST_CONTEXT = "runtime/plugin-host/sandbox/guest/context.ts";
+
 test("deadlines are set only with withDeadline", () => {
-  const wrong = sources.flatMap(({ path, text }) =>
+  const checked = sources.filter(({ path }) => path !== GUEST_CONTEXT);
+  const wrong = checked.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(
       ([, name]) => `${path} uses AbortSignal.${name}: runtime/os/deadline.ts says what is wrong with it`,
     ),

@@ -3,10 +3,17 @@
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
 
-/** V8's baseline and top-tier compilers. They and their output take 8 MiB. Maglev, the tier between them, stays on. */
-const COMPILERS = ["sparkplug", "turbofan"];
-/** Earlier releases have no Maglev, and would be left with the interpreter. */
-const FIRST_NODE_WITH_MAGLEV = 24;
+/** V8's flags in a quiet node. Each is the opposite of its default. */
+const QUIET_FLAGS = {
+  // The baseline and top-tier compilers, with their output, take 8 MiB. Maglev, the tier between them, stays on.
+  sparkplug: false,
+  turbofan: false,
+  // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
+  "force-emit-interrupt-budget-checks": true,
+  "optimize-for-size": true,
+};
+/** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
+const TUNED_NODE = "24.";
 
 const LOAD_INTERVAL_MS = 1_000;
 /** The share of a core that any node may use for ever. */
@@ -30,21 +37,26 @@ export function loadGauge(): (cpuMs: number, nowMs: number) => boolean {
   };
 }
 
-function compileFullyWhenBusy(): void {
-  for (const compiler of COMPILERS) setFlagsFromString(`--no-${compiler}`);
+function setQuiet(isQuiet: boolean): void {
+  for (const [name, value] of Object.entries(QUIET_FLAGS))
+    setFlagsFromString(value === isQuiet ? `--${name}` : `--no-${name}`);
+}
+
+function favourSizeUntilBusy(): void {
+  setQuiet(true);
 
   const isBusy = loadGauge();
   const timer = setInterval(() => {
     const { user, system } = process.cpuUsage();
     if (!isBusy((user + system) / 1_000, performance.now())) return;
     clearInterval(timer);
-    for (const compiler of COMPILERS) setFlagsFromString(`--${compiler}`);
+    setQuiet(false);
   }, LOAD_INTERVAL_MS).unref();
 }
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */
 export function saveMemory(): void {
-  if (Number.parseInt(process.versions.node, 10) >= FIRST_NODE_WITH_MAGLEV) compileFullyWhenBusy();
+  if (process.versions.node.startsWith(TUNED_NODE)) favourSizeUntilBusy();
   Buffer.poolSize = BUFFER_POOL_BYTES;
   setInterval(releaseFreeMemory, RELEASE_INTERVAL_MS).unref();
 }
