@@ -96,6 +96,8 @@ export type FromNetwork =
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
   | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
+  /** A peer's heartbeats are late: it may be about to fail. */
+  | { readonly type: "late" }
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" }
   | WatchdogReport
