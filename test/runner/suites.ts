@@ -22,6 +22,7 @@ const SLOW = [
   "conformance/rules/",
   "sim/injected-bugs",
   "sim/foundation.test.ts",
+  "sim/members.test.ts",
   "sim/split.test.ts",
 ];
 
