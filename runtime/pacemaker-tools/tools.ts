@@ -5,6 +5,7 @@ import { type Tool, unknownTool } from "./tool.ts";
 const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
   attrd_updater: () => import("./programs/attrd_updater.ts"),
   cibadmin: () => import("./programs/cibadmin.ts"),
+  cibsecret: () => import("./programs/cibsecret.ts"),
   "corosync-cfgtool": () => import("./programs/corosync-cfgtool.ts"),
   "corosync-cmapctl": () => import("./programs/corosync-cmapctl.ts"),
   "corosync-quorumtool": () => import("./programs/corosync-quorumtool.ts"),

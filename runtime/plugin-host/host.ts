@@ -334,6 +334,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     expectResources: () => residency.expectResources(),
     isIdle: (resource) => residency.isIdle(resource),
     startedParameters: () => startedParameters(deps.states),
+    followMovedSecrets: (configuredValue) => agents.followMovedSecrets(configuredValue),
     output: daemons.output,
     expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),

@@ -17,6 +17,7 @@ import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
+import type { ConfiguredValue } from "./calls/moved-secrets.ts";
 import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { DaemonOutput } from "./capabilities/daemons.ts";
@@ -204,6 +205,8 @@ export interface PluginHost {
   isIdle(resource: AgentCall["resource"]): boolean;
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
+  /** Puts the configured text into the start records where it means the same as the recorded one, by a secret of the cluster. */
+  followMovedSecrets(configuredValue: ConfiguredValue): Promise<void>;
   readonly output: DaemonOutput;
   /** Deletes the old output of instances that are not configured. Never rejects. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;

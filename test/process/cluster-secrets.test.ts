@@ -11,6 +11,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 import { type RunOptions, systole } from "../unit/cli/fake-node.ts";
+import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 import { memberAddArgs, mustRun, stop } from "./three-of-four.ts";
 
 const REFERENCE = "secret:cluster:word";
@@ -19,6 +20,7 @@ const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit
 /** Each program needs a password that the file `accepted` lists, and prints one that it refuses. */
 const PROGRAMS = {
   "agents/trial/login": `running=$HOME_OF_TEST/running-$SYSTOLE_NODE
+case $1 in start | stop) echo "$1" >>"$HOME_OF_TEST/transitions" ;; esac
 case $1 in
   meta-data) echo '<resource-agent name="login"><version>1.0</version><parameters>
     <parameter name="word"><content type="string"/></parameter></parameters></resource-agent>' ;;
@@ -51,7 +53,7 @@ async function createCluster(t: TestContext, nodes: number) {
   const cluster = await Cluster.create(t, { nodes, config: { detectionTimeoutMs: 3_000, heartbeatIntervalMs: 160 } });
   const at = (path: string) => join(cluster.directory, path);
   const header = `#!/bin/sh\nHOME_OF_TEST=${cluster.directory}
-login() { grep -qxF "$1" "$HOME_OF_TEST/accepted" || { echo "refused $1" >&2; exit 1; }; }`;
+login() { grep -qxF -- "$1" "$HOME_OF_TEST/accepted" || { echo "refused $1" >&2; exit 1; }; }`;
   for (const [path, script] of Object.entries(PROGRAMS)) {
     mkdirSync(dirname(at(path)), { recursive: true });
     writeFileSync(at(path), `${header}\n${script}\n`, { mode: 0o755 });
@@ -183,6 +185,79 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
 
   for (const node of cluster.nodes) assert.deepEqual(storedOn(node), ["kiwi-3"], node.name);
   await assertNoLeak(cluster, two, printed);
+});
+
+test("cibsecret moves a password out of the configuration and back, and never restarts its service", async (t) => {
+  const { cluster, at, configure, run, accept } = await createCluster(t, 1);
+  const node = cluster.node("n1");
+  configure(node);
+  await cluster.startAll();
+  const call = async (line: string, code = 0): Promise<string> => {
+    const [name = "", ...args] = line.split(" ");
+    const result = await callTool(name, args, { env: { SYSTOLE_SOCKET: node.socketPath } });
+    assert.equal(result.code, code, `${line}: ${result.err}`);
+    assert.deepEqual(valuesIn(result.err), []);
+    return result.out;
+  };
+  const monitored = async () => {
+    writeFileSync(at("monitors"), "");
+    await eventually(() => statSync(at("monitors")).size >= 2, "db is monitored twice");
+  };
+
+  accept("kiwi-1");
+  await cluster.give(node, configuration(cluster, { resources: DB.replace(REFERENCE, "kiwi-1") }));
+  await cluster.runs(node, "db");
+  const since = cluster.watch.events.length;
+  await call("cibsecret get db word", 78);
+  await call("cibsecret set db word kiwi-2", 78);
+  await call("cibsecret unstash db word", 105);
+  await call("cibsecret stash none word", 105);
+  await call("cibsecret set db kiwi-2", 64);
+
+  await call("cibsecret stash db word");
+  await monitored();
+  await call("cibsecret unstash db word");
+  await monitored();
+
+  // In maintenance, the service gets no call between the two changes.
+  await call("crm_attribute --name maintenance-mode --update true");
+  await call("crm_resource --wait");
+  await call("cibsecret stash db word");
+  await call("cibsecret set db word -kiwi-2");
+  accept("-kiwi-2");
+  await call("crm_attribute --name maintenance-mode --delete");
+  await monitored();
+  assert.deepEqual(valuesIn(await call("cibadmin --query")), []);
+  assert.deepEqual(valuesIn(JSON.stringify(await cluster.client(node).call("cib-history", { limit: 100 }))), []);
+  assert.equal(await call("cibsecret get db word"), "-kiwi-2\n");
+  await call("cibsecret check db word");
+  await call("cibsecret sync");
+  await call("cibsecret stash db word", 108);
+
+  await call("cibsecret unstash db word");
+  await monitored();
+  assert.equal(await call("crm_resource -r db -g word"), "-kiwi-2\n");
+  assert.deepEqual((await run(node, "secret list")).secrets, []);
+  const harms = ["stop", "monitor-failed", "secret-missing"];
+  assert.deepEqual(
+    cluster.watch.events.slice(since).filter(({ code }) => harms.includes(code ?? "")),
+    [],
+  );
+  assert.equal(readFileSync(at("transitions"), "utf8"), "start\n");
+
+  await call("cibsecret set db unknown kiwi-3", 1);
+  assert.deepEqual(storedOn(node), []);
+
+  // A secret that something else uses is neither changed nor deleted.
+  await call("crm_resource -r db -m -p target-role -v Stopped");
+  await call("crm_resource --wait");
+  await call("cibsecret delete db word");
+  await call("cibsecret set db word kiwi-3");
+  assert.equal(await call("crm_resource -r db -g word"), "secret:cluster:db.word\n");
+  await call("crm_resource -r power -p marker -v secret:cluster:db.word");
+  await call("cibsecret set db word kiwi-4", 109);
+  await call("cibsecret delete db word");
+  assert.equal(await call("cibsecret -C get db word"), "kiwi-3\n");
 });
 
 test("what lacks its secret after a restore starts when it is set, and can be stopped after it is deleted", async (t) => {

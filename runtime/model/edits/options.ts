@@ -5,10 +5,11 @@ import { childrenNamed, type Element, element } from "../../kernel/cib/element.t
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { makeResolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
+import { baseId } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { HOLD } from "../records/cluster-stop.ts";
 import type { ValueKind } from "../validate/values.ts";
-import { freshId, type Refused, stepTo } from "./plan.ts";
+import { freshId, type Refused, type ResourcePlace, resourcePlaces, stepTo } from "./plan.ts";
 
 /** The location of one kind of attribute set. */
 export interface OptionTarget {
@@ -42,6 +43,16 @@ function findPairs(optionTarget: OptionTarget, name: string): FoundPair[] {
 
 export function readOption(optionTarget: OptionTarget, name: string): string | undefined {
   return plainValues(optionTarget).get(name);
+}
+
+export function parametersOf({ element: owner, path }: ResourcePlace): OptionTarget {
+  return { owner, path, set: "instance_attributes", newSetId: `${owner.attributes["id"]}-instance_attributes` };
+}
+
+/** What a resource or one of its instances sets itself, without a template, a rule or an id-ref. */
+export function ownParameter(cib: Element, resource: string, name: string): string | undefined {
+  const place = resourcePlaces(cib).get(baseId(resource));
+  return place && readOption(parametersOf(place), name);
 }
 
 export function readOptions(optionTarget: OptionTarget): Record<string, string> {

@@ -1,7 +1,12 @@
 // Connects the replica of the cluster's secrets, and the recovery of what has missed one, to the node's host.
 
+import type { Element } from "../../kernel/cib/element.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { ownParameter } from "../../model/edits/options.ts";
+import { secretRecords } from "../../model/records/cluster-secrets.ts";
 import type { Log } from "../../os/log.ts";
 import { realTimers } from "../../os/timers.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { KnownSecrets } from "../diagnostics/known-secrets.ts";
 import type { NodeHost } from "../node-host.ts";
@@ -20,15 +25,29 @@ export async function loadSecretFiles(config: NodeConfig, log: Log, known: Known
   return files;
 }
 
-export interface SecretServiceDeps
-  extends Pick<RecoveryDeps, "self" | "machine">,
-    Pick<ReplicaDeps, "files" | "plugins"> {
+export interface SecretServiceDeps extends Pick<RecoveryDeps, "self" | "machine">, Pick<ReplicaDeps, "files"> {
+  readonly plugins: Pick<PluginHost, "startedParameters" | "followMovedSecrets">;
   readonly host: NodeHost;
 }
 
 export interface SecretService {
   readonly replica: SecretReplica;
   close(): Promise<void>;
+}
+
+/** Acts at the change and not at the next call, because a rotation may come first: a service in maintenance gets no calls. */
+function moveFollower({ host, plugins }: SecretServiceDeps): () => void {
+  let seen: Element | undefined;
+  return () => {
+    const { cib } = host;
+    const resources = configSection(cib, "resources");
+    if (resources === seen || secretRecords(cib).size === 0) return;
+
+    seen = resources;
+    plugins
+      .followMovedSecrets((resource, parameter) => ownParameter(cib, resource, parameter))
+      .catch((error: unknown) => host.bug(error));
+  };
 }
 
 /** Call before the host starts. */
@@ -41,7 +60,9 @@ export function startSecretService(deps: SecretServiceDeps): SecretService {
     onArrival: () => recovery.changed(),
   });
 
+  const followMoves = moveFollower(deps);
   const changed = (): void => {
+    followMoves();
     replica.changed();
     recovery.changed();
   };

@@ -16,6 +16,7 @@ import type { Lifetime } from "../lifetime.ts";
 import type { CallPlan } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
+import { type ConfiguredValue, followMovedSecrets } from "./moved-secrets.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { repeatedAfterSpawnerLoss } from "./spawner-loss.ts";
 import { openStartRecords } from "./started.ts";
@@ -67,6 +68,10 @@ export class AgentCalls {
   hasResources(plugin: string): boolean {
     for (const [resource, invoked] of this.#invoked) if (invoked === plugin && this.mayRun(resource)) return true;
     return this.#records.resources().some((resource) => isNative(resource) && resource.type === plugin);
+  }
+
+  followMovedSecrets(configuredValue: ConfiguredValue): Promise<void> {
+    return followMovedSecrets(this.#records, configuredValue, this.#deps.readSecret);
   }
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {

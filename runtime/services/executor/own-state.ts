@@ -120,11 +120,15 @@ function withoutEnded(resource: Element, reported: Element): Element {
 function newerHistory(recorded: Element | undefined, reported: Element, newest: number): Element | undefined {
   const isNew = (entry: Element) => callIdOf(entry) > newest || callIdOf(entry) === PENDING_CALL_ID;
   if (!reported.children.some(isNew)) return undefined;
-  const known = new Set(recorded?.children.map((entry) => entry.attributes["id"]));
-  return withChildren(
-    reported,
-    reported.children.filter((entry) => isNew(entry) || known.has(entry.attributes["id"])),
-  );
+
+  const entries = reported.children.flatMap((entry) => {
+    if (isNew(entry)) return [entry];
+    const known = childNamed(recorded, entry.name, entry.attributes["id"] ?? "");
+    if (known === undefined) return [];
+    // A command may have changed the digests of a recorded result, to cause a restart or to avoid one.
+    return [callIdOf(known) === callIdOf(entry) ? known : entry];
+  });
+  return withChildren(reported, entries);
 }
 
 function newestCallId(resources: Element | undefined): number {

@@ -1,6 +1,21 @@
-// The commands for which Pacemaker needs ssh, pcsd, Corosync or files of its own: checkpoints, the status of SBD, and rehearsals in a shadow CIB.
+// The commands for which Pacemaker needs ssh, pcsd, Corosync or files of its own: secrets, checkpoints, the status of SBD, and rehearsals in a shadow CIB.
 
-import { type Chapter, change, failCount, has, lacks, omits, pair, prints, query, refused, runs } from "./checks.ts";
+import {
+  type Chapter,
+  change,
+  failCount,
+  has,
+  lacks,
+  omits,
+  on,
+  pair,
+  prints,
+  query,
+  refused,
+  runs,
+  settled,
+  undisturbed,
+} from "./checks.ts";
 
 const READER = "setpriv --reuid nobody --regid nogroup --groups systole,haclient env HOME=/run";
 const LAST = "$(pcs config checkpoint | tail -1 | grep -o '[0-9]*' | head -1)";
@@ -17,15 +32,22 @@ export const ADMINISTRATION: Chapter = {
     query("pcs config checkpoint", /^checkpoint \d+: date \d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/m),
     change(`${READER} pcs config checkpoint view $(cat first)`, prints(/fake=one/), omits(new RegExp(PASSWORD))),
     change(
-      "crm_resource -r s -p fake -v two; echo x | systole secret set word; pcs config checkpoint diff $(cat first) live",
+      "crm_resource -r s -p fake -v two; cibsecret -C set other word x; pcs config checkpoint diff $(cat first) live",
       prints(/^- +fake=one$/m, /^\+ +fake=two$/m),
     ),
     change(
-      "pcs config checkpoint restore $(cat first); systole secret list",
-      prints(/^word\b/m),
+      "pcs config checkpoint restore $(cat first); cibsecret -C get other word",
+      prints(/^x$/m),
       has(`//${pair("fake", "one")}`),
     ),
     refused("pcs config checkpoint view 99999", prints(/no change 99999/)),
+
+    settled(change("crm resource secret s stash passwd", lacks(`//nvpair[@value='${PASSWORD}']`), undisturbed("s"))),
+    on(
+      "n2",
+      query("crm resource secret s check passwd; crm resource secret s show passwd", new RegExp(`^${PASSWORD}$`, "m")),
+    ),
+    refused(`${READER} cibsecret get s passwd`, omits(new RegExp(PASSWORD))),
 
     query("pcs stonith sbd status --full", /^SBD STATUS\n.*\n(n\d: YES \| {2}NO \| {2}NO\n){3}$/),
     query("corosync-cmapctl nodelist.node.1.", /^nodelist.node.1.ring0_addr \(str\) = 10\.77\.0\.2$/m),

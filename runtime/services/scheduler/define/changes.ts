@@ -52,10 +52,36 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
 
 /** The digests that a probe and a start would have. */
 export function startDigests(definitions: Definitions, primitive: Primitive, node: NodeValues): string[] {
-  const common = parametersOf(definitions, primitive, node);
-  const start = findOperation(primitive.operations, "start", 0);
-  const all = start === undefined ? [common] : [common, withOperationParameters(definitions, common, start, node)];
-  return all.map((parameters) => callDigest(definitions, { primitive, parameters, timeoutMs: undefined }, undefined));
+  const { probe, start } = firstCalls(definitions, primitive, node);
+  return (start === undefined ? [probe] : [probe, start]).map((call) => callDigest(definitions, call, undefined));
+}
+
+/** The digests that the entry of a one-time operation would have if the service had been started as it is defined now. */
+export function currentDigests(
+  definitions: Definitions,
+  primitive: Primitive,
+  node: NodeValues,
+  { attributes }: Element,
+): Record<string, string> {
+  const { probe, start = probe } = firstCalls(definitions, primitive, node);
+  const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
+
+  const digests: Record<string, string> = { "op-digest": callDigest(definitions, start, undefined) };
+  if (restartNames !== undefined) digests["op-restart-digest"] = callDigest(definitions, start, restartNames);
+  if (secretNames !== undefined)
+    digests["op-secure-digest"] = digestOf(definitions, digestedValues(start), (name) => !isListed(secretNames, name));
+  return digests;
+}
+
+/** `start` is absent unless that operation is configured. */
+function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeValues): { probe: Call; start?: Call } {
+  const probe = { primitive, parameters: parametersOf(definitions, primitive, node), timeoutMs: undefined };
+  const operation = findOperation(primitive.operations, "start", 0);
+  if (operation === undefined) return { probe };
+  return {
+    probe,
+    start: { ...probe, parameters: withOperationParameters(definitions, probe.parameters, operation, node) },
+  };
 }
 
 /** A plugin's parameter means the same under each of its names, so the entry may have been made with any of them. */

@@ -36,6 +36,15 @@ test("an unrecorded result counts, even for a resource that the status lacks", (
   assert.deepEqual(mergeNodeState(recorded, own), own);
 });
 
+test("a digest that a command has changed survives an unrecorded result", () => {
+  const changed = element("lrm_rsc_op", { id: "web_last_0", "call-id": "3", "op-digest": "changed" });
+  const own = state(1, { web: [entry("web_last_0", 3), entry("web_monitor_1000", 4)] });
+  assert.deepEqual(
+    mergeNodeState(state(1, { web: [changed] }), own),
+    state(1, { web: [changed, entry("web_monitor_1000", 4)] }),
+  );
+});
+
 test("a cleaned-up history does not come back", () => {
   const recorded = state(1, { web: [entry("web_last_0", 5)] }, ["shop"]);
   const own = state(1, {

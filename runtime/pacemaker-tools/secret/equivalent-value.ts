@@ -1,0 +1,74 @@
+// Replaces a parameter's value by one that means the same, such as a password by the reference to it, without a restart.
+//
+// The same change gives the operation history the digests of the new value. See docs/internals/secrets.md.
+
+import { planChange } from "../../client/change/plan.ts";
+import type { SecretParameter } from "../../client/pacemaker-secrets.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { parametersOf, setOption } from "../../model/edits/options.ts";
+import { findResource, stepTo } from "../../model/edits/plan.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { changeOf, currentDigests } from "../../services/scheduler/define/changes.ts";
+import { define } from "../../services/scheduler/define/define.ts";
+import { observe } from "../../services/scheduler/observe/observe.ts";
+import { ToolError } from "../exit-codes.ts";
+
+/** @throws ToolError if the cluster would still act on the change, as for a fence device that has unfenced the nodes */
+export function equivalentValueEdits(cib: Element, { resource, parameter }: SecretParameter, value: string): CibEdit[] {
+  const setting = setOption(cib, parametersOf(orThrow(findResource(cib, resource))), parameter, value);
+  const edits = [...setting, ...digestEdits(cib, edited(cib, setting))];
+
+  const [action] = planChange(cib, edited(cib, edits)).actions;
+  if (action === undefined) return edits;
+
+  const effect = `The change would cause "${action.verb} ${action.subject}", so nothing was changed.`;
+  throw new ToolError("unsafe", `${effect} To accept that, use "systole secret" and "systole resource update".`);
+}
+
+function edited(cib: Element, edits: readonly CibEdit[]): Element {
+  const result = applyEdits(cib, edits);
+  if (!result.ok) throw refused(result.code, result.reason);
+  return result.cib;
+}
+
+/** An entry that was outdated before keeps its digests, and so its restart. Monitors are rescheduled, which disturbs nothing. */
+function digestEdits(before: Element, after: Element): CibEdit[] {
+  const options = { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone };
+  const [old, next] = [define(before, options), define(after, options)];
+  const nodes = new Map(observe(old).nodes.map((node) => [node.name, node]));
+  const [oldPrimitives, nextPrimitives] = [old, next].map(
+    ({ primitives }) => new Map(primitives.map((one) => [one.id, one])),
+  );
+
+  return histories(before).flatMap(({ nodeName, history, path }) => {
+    const id = baseId(history.attributes["id"] ?? "");
+    const [node, was, is] = [nodes.get(nodeName), oldPrimitives?.get(id), nextPrimitives?.get(id)];
+    if (node === undefined || was === undefined || is === undefined) return [];
+
+    return history.children
+      .filter((entry) => entry.attributes["interval"] === "0")
+      .filter((entry) => changeOf(old, was, node, entry) === "none" && changeOf(next, is, node, entry) !== "none")
+      .map((entry): CibEdit => {
+        return { edit: "set", path: [...path, stepTo(entry)], attributes: currentDigests(next, is, node, entry) };
+      });
+  });
+}
+
+function histories(cib: Element): { nodeName: string; history: Element; path: CibPath }[] {
+  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+    const lrm = childNamed(state, "lrm");
+    const list = childNamed(lrm, "lrm_resources");
+    if (lrm === undefined || list === undefined) return [];
+
+    return list.children.map((history) => ({
+      nodeName: state.attributes["uname"] ?? "",
+      history,
+      path: [{ name: "status" }, ...[state, lrm, list, history].map(stepTo)],
+    }));
+  });
+}
