@@ -56,6 +56,7 @@ const COMMANDS: readonly Entry[] = [
   ["conform", async (io) => (await import("./commands/conform/command.ts")).conformCommand(io)],
   ["dev", async (io) => (await import("./commands/dev/command.ts")).devCommand(io)],
   ["docs", async (io) => (await import("./docs/command.ts")).docsCommand(io)],
+  ["migrate", async (io) => (await import("./commands/migrate/command.ts")).migrateCommand(io)],
   ["import", async (io) => (await import("./import/command.ts")).importCommand(io)],
   ["export", async (io) => (await import("./commands/export/command.ts")).exportCommand(io)],
   ["demo", async () => (await import("./demo/command.ts")).demoCommand()],

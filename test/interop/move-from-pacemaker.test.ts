@@ -1,4 +1,4 @@
-// Migrates a real Corosync and Pacemaker cluster to Systole as in docs/pacemaker.md: its files are imported, and its service keeps running. Systole does not
+// Migrates a real Corosync and Pacemaker cluster to Systole by hand, as in docs/migrate.md: its files are imported, and its service keeps running. Systole does not
 // manage the service while Pacemaker runs.
 
 import assert from "node:assert/strict";

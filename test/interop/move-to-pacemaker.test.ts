@@ -1,4 +1,4 @@
-// Migrates a Systole cluster to real Pacemaker with the commands of docs/pacemaker.md. Its services keep running, also those of Systole's own agents.
+// Migrates a Systole cluster to real Pacemaker with the commands of docs/migrate.md. Its services keep running, also those of Systole's own agents.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -35,8 +35,8 @@ ${primitive("plugin", "systole", "process", { program: "/bin/sleep", arguments: 
 </configuration>`;
 
 function documentedScripts(): string[] {
-  const page = readFileSync(join(ROOT, "docs/pacemaker.md"), "utf8");
-  const section = page.split("\n## ").find((text) => text.startsWith("Move back")) ?? "";
+  const page = readFileSync(join(ROOT, "docs/migrate.md"), "utf8");
+  const section = page.split("\n## ").find((text) => text.startsWith("Move to Pacemaker")) ?? "";
   return [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, script = ""]) => script);
 }
 

@@ -31,9 +31,11 @@ export class FakeWatchdog {
   resetMs: number | undefined;
   feedings = 0;
   readonly #pipe: Socket;
+  readonly #timeoutMs: number;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(cluster: Cluster, node: ClusterNode) {
+  constructor(cluster: Cluster, node: ClusterNode, timeoutMs = TIMEOUT_MS) {
+    this.#timeoutMs = timeoutMs;
     // A real watchdog does not wait for a core, and the other nodes rely on that.
     setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
     this.path = join(node.directory, "watchdog");
@@ -51,13 +53,13 @@ export class FakeWatchdog {
         this.resetMs = performance.now();
         void cluster.powerOff(node);
       };
-      this.#timer = setTimeout(() => setTimeout(reset, LATE_MS), TIMEOUT_MS - LATE_MS);
+      this.#timer = setTimeout(() => setTimeout(reset, LATE_MS), timeoutMs - LATE_MS);
     });
   }
 
   /** Keys for the node's configuration. */
   get config(): Readonly<Record<string, unknown>> {
-    return { watchdog: { device: this.path, timeoutMs: TIMEOUT_MS } };
+    return { watchdog: { device: this.path, timeoutMs: this.#timeoutMs } };
   }
 
   close(): void {

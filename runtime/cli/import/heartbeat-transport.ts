@@ -30,7 +30,7 @@ export const AS_MEMBER =
 export function missingManager(manager: string | undefined): readonly string[] {
   if (manager !== undefined && !isOff(manager)) return [];
   return [
-    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/pacemaker.md.',
+    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/migrate.md.',
   ];
 }
 

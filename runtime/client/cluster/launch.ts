@@ -56,6 +56,11 @@ export function launchNode(config: NodeConfig, options: LaunchOptions = {}): Pro
   return launch(config, options, async () => ({}));
 }
 
+/** Starts the node, and does not wait for the others. */
+export async function startNode(config: NodeConfig, { command, who }: Required<LaunchOptions>): Promise<void> {
+  (await startProcess(config, command, who)).session.close();
+}
+
 async function launch<Result>(
   config: NodeConfig,
   { command = ["systole"], who = thisUser() }: LaunchOptions,

@@ -1,5 +1,6 @@
 // What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence devices. Changes nothing.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
@@ -29,10 +30,20 @@ export interface WhatIfOptions {
 }
 
 /** @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined its cluster */
-export async function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
+export function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
+  return whatIfAssuming(connection, (cib) => cib, options);
+}
+
+/** The same for a CIB that the cluster does not have yet. */
+export async function whatIfAssuming(
+  connection: Connection,
+  assume: (cib: Element) => Element,
+  options: WhatIfOptions = {},
+): Promise<WhatIfReport> {
   if (options.readDevices !== false) await renewChecks(connection);
 
-  const report = await joinedReport(connection);
+  const present = await joinedReport(connection);
+  const report = { ...present, cib: assume(present.cib) };
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
   const [{ predict }, events, observations, board] = await Promise.all([

@@ -56,9 +56,21 @@ else
   mount --bind /etc /etc
   mount -o remount,ro,bind /etc
 fi
-mount --bind /proc/sys /proc/sys
+units="/run/systemd/system:$home/units"
+if [ -n "$2" ]; then
+  hostname "$2"
+  cat /proc/sys/kernel/random/uuid > "$home/boot-id"
+  mount --bind "$home/boot-id" /proc/sys/kernel/random/boot_id
+  mkdir -p "$home/enabled"
+  mount --bind "$home/enabled" /etc/systemd/system
+  units="/etc/systemd/system:$units"
+  chmod 1777 /dev/shm
+  ln -s /proc/self/fd /dev/fd
+fi
+[ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger
+mount --rbind /proc/sys /proc/sys
 mount -o remount,ro,bind /proc/sys
-export container=systole-test SYSTEMD_UNIT_PATH="/run/systemd/system:$home/units"
+export container=systole-test SYSTEMD_UNIT_PATH="$units"
 export SYSTEMD_GENERATOR_PATH="$home/none" SYSTEMD_ENVIRONMENT_GENERATOR_PATH="$home/none"
 exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio ${INIT} --system --unit=multi-user.target --log-target=console`;
 
@@ -68,6 +80,12 @@ export function systemdMachines(
 ): Machines<SystemdMachine> {
   return (node, network) => new SystemdMachine(node, network, unitOf(node));
 }
+
+/**
+ * Machines that a test sets up as an administrator would. Each has a host name, a boot id, private /usr, /etc and /var,
+ * and an eth0 for clients. It has only the units that the test gives it, and boots those that were enabled.
+ */
+export const systemdHosts: Machines<SystemdMachine> = (node, network) => new SystemdHost(node, network, undefined);
 
 export class SystemdMachine extends Machine {
   readonly #cgroup = join(cgroupRoot() ?? "", `systole-${randomUUID()}`);
@@ -88,12 +106,14 @@ export class SystemdMachine extends Machine {
     mkdirSync(this.#cgroup, { recursive: true });
     mkdirSync(join(this.#directory, "dev"), { recursive: true });
     writeFileSync(join(this.#directory, "console"), "");
-    this.#installUnits(daemon);
+    for (const target of TARGETS) this.unit(`${target}.target`, "[Unit]\nDefaultDependencies=no\n");
+    this.#configureNodeUnit();
+    this.installNodeUnit(daemon);
 
     const outside = ["unshare", "--mount", "sh", "-c", OUTSIDE, basename(this.#cgroup)];
     const inside = ["unshare", ...NAMESPACES, "--fork", "--kill-child", "sh", "-c", INSIDE, this.#directory];
     const layers = this.#nodeUnit === undefined ? "layers" : "";
-    this.launch([...this.enterNetwork(), ...outside, ...inside, layers], environment);
+    this.launch([...this.enterNetwork(), ...outside, ...inside, layers, this.hostName], environment);
   }
 
   /** Writes a unit or a drop-in: before the machine starts, or with `daemon-reload` afterwards. */
@@ -114,15 +134,20 @@ export class SystemdMachine extends Machine {
     runSync(["find", this.#cgroup, "-type", "d", "-delete"]);
   }
 
-  #installUnits(daemon: Command): void {
-    for (const target of TARGETS) this.unit(`${target}.target`, "[Unit]\nDefaultDependencies=no\n");
+  /** Empty for a machine without a name of its own. */
+  protected get hostName(): string {
+    return "";
+  }
 
+  #configureNodeUnit(): void {
     const log = `append:${this.node.logPath}`;
     const settings = [`StandardOutput=${log}`, `StandardError=${log}`, `PassEnvironment=${POWER_MARKER} TMPDIR PATH`];
     // systemd does not start a unit whose priority it cannot grant.
     if (!allowed("chrt", "--rr", "1", "true")) settings.push("CPUSchedulingPolicy=");
     this.unit("systole.service.d/test.conf", `[Service]\n${settings.join("\n")}\n`);
+  }
 
+  protected installNodeUnit(daemon: Command): void {
     if (this.#nodeUnit === undefined) {
       symlinkSync("/usr/lib/systemd/system/systole.service", this.#unitPath("systole.service"));
       return;
@@ -136,5 +161,32 @@ export class SystemdMachine extends Machine {
     const path = join(this.#directory, "units", name);
     mkdirSync(dirname(path), { recursive: true });
     return path;
+  }
+}
+
+class SystemdHost extends SystemdMachine {
+  override async prepare(): Promise<void> {
+    this.network?.addServiceLink(this.node.id);
+  }
+
+  override start(daemon: Command, environment?: Environment): void {
+    this.#plug(true);
+    super.start(daemon, environment);
+  }
+
+  /** The links go first: the kernel would close the connections, and keep answering for a virtual IP. */
+  override async powerOff(): Promise<void> {
+    this.#plug(false);
+    await super.powerOff();
+  }
+
+  protected override get hostName(): string {
+    return this.node.name;
+  }
+
+  protected override installNodeUnit(): void {}
+
+  #plug(isPlugged: boolean): void {
+    for (const link of ["service", 0, 1] as const) this.network?.cable(this.node.id, link, isPlugged);
   }
 }

@@ -77,7 +77,7 @@ function checkNodes(draft: Draft, before: Element): void {
       .sort()
       .join(", "),
   );
-  const text = `The cluster has the nodes ${now}, but Corosync was set up for ${then}. Move back by hand: docs/pacemaker.md.`;
+  const text = `The cluster has the nodes ${now}, but Corosync was set up for ${then}. Move back by hand: docs/migrate.md.`;
   if (now !== then) draft.report(blocking("nodes-differ", text));
 }
 

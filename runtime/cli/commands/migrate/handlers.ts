@@ -1,0 +1,182 @@
+// Implements `systole migrate` and `systole migrate back`: begins or resumes the handover, and reports how it has ended.
+
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { containerBootId } from "../../../os/boot-id.ts";
+import { nowMs } from "../../../os/clock.ts";
+import { EXIT, errorText, refused, SystoleError, systemCode } from "../../../os/errors.ts";
+import { poll } from "../../../os/poll.ts";
+import { callerOf } from "../../caller.ts";
+import { askYes } from "../../confirm.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { formatCheck } from "../../migrate/check/format.ts";
+import type { ChoiceFlags } from "../../migrate/choice-options.ts";
+import { choicesOf } from "../../migrate/choices.ts";
+import { checkBack, pacemakerTarget, reviveSystole, systoleSource } from "../../migrate/handover/back.ts";
+import { checkForward, pacemakerSource, systoleTarget } from "../../migrate/handover/forward.ts";
+import { type Journal, readJournal, writeJournal } from "../../migrate/handover/journal.ts";
+import type { Host } from "../../migrate/handover/managers.ts";
+import { Peers, shellText } from "../../migrate/handover/peers.ts";
+import { conclude, handOver, type Outcome } from "../../migrate/handover/sequence.ts";
+import { LocalNode } from "../../migrate/handover/systole.ts";
+import { printResult } from "../../session.ts";
+import { flagsOf, wordsOf } from "./words.ts";
+
+export interface MigrateFlags extends ChoiceFlags {
+  readonly json?: true;
+  readonly yes?: true;
+  readonly ssh: string | false;
+  /** Another node has started this command, and concludes the handover. */
+  readonly follow?: true;
+}
+
+/** An operator may have to walk to the other nodes. */
+const WAIT_TIMEOUT_MS = 15 * 60_000;
+const POLL_INTERVAL_MS = 500;
+/** Shorter waits are not worth a line. */
+const QUIET_WAIT_MS = 10_000;
+/** The command that an interrupted run has started here takes a moment to end. */
+const LOCK_TIMEOUT_MS = 5_000;
+/** An abstract socket, which the kernel frees when the process ends. */
+const LOCK = "\0systole-migrate";
+
+const LEAVE_COMMANDS = { Systole: "systole maintenance off", Pacemaker: "crm_attribute --name maintenance-mode --update false" };
+
+export async function runMigrate(io: CliIo, flags: MigrateFlags): Promise<void> {
+  const local = await enter(io, flags);
+  const earlier = readJournal();
+  if (earlier?.direction === "back" && earlier.done !== "loaded")
+    throw refused("migration-blocked", `A return to Pacemaker is under way. Finish it with "systole migrate back".`);
+
+  const isBegun = earlier?.direction === "forward" && local.config !== undefined;
+  const journal = isBegun ? earlier : await beginForward(io, flags);
+  const words = wordsOf(flags);
+  if (words.length > 0 && words.join() !== journal.words.join())
+    say(io, flags, `The options of the first run apply: ${shellText(journal.words) || "none"}.`);
+
+  const choices = await choicesOf(io, flagsOf(journal.words));
+  await run(io, flags, journal, { source: pacemakerSource(journal, choices), target: systoleTarget(local, journal, choices) });
+}
+
+async function beginForward(io: CliIo, flags: MigrateFlags): Promise<Journal> {
+  const { journal, report } = await checkForward(await choicesOf(io, flags), { node: flags.node, words: wordsOf(flags) });
+  say(io, flags, formatCheck(report, renderOptions(io)).trimEnd());
+  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} over to Systole?`);
+  writeJournal(journal);
+  return journal;
+}
+
+export async function runBack(io: CliIo, flags: MigrateFlags): Promise<void> {
+  const local = await enter(io, flags);
+  const earlier = readJournal();
+  const journal = earlier?.direction === "back" ? earlier : await beginBack(io, flags, local, earlier);
+
+  await reviveSystole(local, journal);
+  await run(io, flags, journal, { source: systoleSource(local, journal), target: pacemakerTarget(local, journal) });
+}
+
+async function beginBack(io: CliIo, flags: MigrateFlags, local: LocalNode, earlier: Journal | undefined): Promise<Journal> {
+  const { journal, findings } = await checkBack(local, earlier);
+  for (const { text } of findings) say(io, flags, text);
+  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} back to Pacemaker?`);
+  writeJournal(journal);
+  return journal;
+}
+
+/** Makes this the only handover on the machine. */
+async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
+  if (process.getuid?.() !== 0) throw new SystoleError("socket-permission", "A migration needs root. Nothing was changed.");
+  // An interruption is safe at any point.
+  if (flags.follow) process.stdin.on("end", () => io.exit(EXIT.failed)).resume().unref?.();
+
+  const lock = async () => {
+    const server = createServer().listen(LOCK).unref();
+    return once(server, "listening").catch((error: unknown) => {
+      if (systemCode(error) !== "EADDRINUSE") throw error;
+    });
+  };
+  if (!(await poll(async () => (await lock()) !== undefined, { intervalMs: POLL_INTERVAL_MS, timeoutMs: LOCK_TIMEOUT_MS })))
+    throw new SystoleError("already-running", `"systole migrate" is running on this node already.`);
+
+  return new LocalNode({ command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: callerOf(io) });
+}
+
+function say(io: CliIo, { json, follow }: MigrateFlags, text: string): void {
+  if (!follow) (json ? io.err : io.out)(`${text}\n`);
+}
+
+async function confirm(io: CliIo, { yes }: MigrateFlags, question: string): Promise<void> {
+  if (yes) return;
+  if (!io.inIsTerminal)
+    throw new SystoleError("usage", "There is no terminal to ask for confirmation, so nothing was changed. To go on, add --yes.");
+  if (!(await askYes(io, `${question} They keep running, but do not fail over until the end.`)))
+    throw refused("not-confirmed", "Nothing was changed.");
+}
+
+async function run(io: CliIo, flags: MigrateFlags, journal: Journal, managers: Pick<Host, "source" | "target">): Promise<void> {
+  const isForward = journal.direction === "forward";
+  const command = ["systole", "migrate", ...(isForward ? journal.words : ["back"])];
+  const report = (text: string): void => say(io, flags, text);
+  const peers = new Peers();
+  const waitFor: Host["waitFor"] = (missing) => awaitNodes(missing, peers, shellText(command), report);
+  const host: Host = { ...managers, bootId: containerBootId, save: writeJournal, report, waitFor };
+
+  if (journal.isFinished === true) return printOutcome(io, flags, host, { state: "finished" });
+
+  const others = journal.nodes.filter((node) => node !== journal.node);
+  if (flags.ssh !== false && !flags.follow)
+    for (const node of others) peers.start(flags.ssh, node, command, report);
+
+  try {
+    const last = await handOver(host, journal);
+    if (flags.follow) return;
+    await peers.ended();
+    printOutcome(io, flags, host, await conclude(host, last));
+  } catch (error) {
+    throw flags.follow ? error : withWayOn(error, isForward);
+  } finally {
+    peers.close();
+  }
+}
+
+async function awaitNodes(missing: () => Promise<readonly string[]>, peers: Peers, command: string, report: Host["report"]): Promise<void> {
+  const startMs = nowMs();
+  let [nodes, reported] = ["", ""];
+  const hasAll = async (): Promise<boolean> => {
+    nodes = (await missing()).join(", ");
+    if (nodes === "") return true;
+    if (peers.failure !== undefined) throw peers.failure;
+
+    if (nodes !== reported && nowMs() - startMs >= QUIET_WAIT_MS) {
+      report(`Waiting for ${nodes}. Unless it is running there, run: ${command}`);
+      reported = nodes;
+    }
+    return false;
+  };
+
+  if (await poll(hasAll, { intervalMs: POLL_INTERVAL_MS, timeoutMs: WAIT_TIMEOUT_MS })) return;
+  throw refused("timeout", `No word from ${nodes}. The command must run on every node, and the nodes must reach each other.`);
+}
+
+/** Adds what the operator can do after a step has failed. */
+function withWayOn(error: unknown, isForward: boolean): unknown {
+  if (!(error instanceof SystoleError) && systemCode(error) === "") return error;
+  const known = error instanceof SystoleError ? error : refused("migration-step", errorText(error));
+  if (known.code === "migration-held") return known;
+
+  const way = isForward ? `Run "systole migrate" again to resume, or "systole migrate back" to return.` : `Run "systole migrate back" again to resume.`;
+  return refused(known.code, known.message, [...known.details, way]);
+}
+
+function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name } }: Host, outcome: Outcome): void {
+  const leave = LEAVE_COMMANDS[name];
+  if (outcome.state === "held") {
+    const again = name === "Systole" ? `"systole migrate" again, or return with "systole migrate back"` : `"systole migrate back" again`;
+    const text = `${name} has the services, but stays in maintenance: nothing is monitored or fails over.`;
+    throw refused("migration-held", text, [...outcome.obstacles, `Correct this and run ${again}. To accept it: ${leave}`]);
+  }
+
+  const isKept = outcome.state === "kept-in-maintenance";
+  const text = isKept ? `${name} has the services. The cluster was in maintenance, and stays so. To end that: ${leave}` : `Done. ${name} manages the services.`;
+  printResult(io, flags, { manager: name, maintenance: isKept }, text);
+}

@@ -1,0 +1,64 @@
+// The two cluster managers of a handover, as one node sees them. Every method may be called again after an interruption.
+
+import type { Journal, Snapshot } from "./journal.ts";
+
+/** The node attribute in which each node announces how far it is. */
+export const POSITION_ATTRIBUTE = "systole-migration";
+
+export interface Manager {
+  readonly name: "Pacemaker" | "Systole";
+  /** Does nothing while the manager does not answer. */
+  publish(position: string): Promise<void>;
+  /** By node. Empty while the manager does not answer. */
+  positions(): Promise<ReadonlyMap<string, string>>;
+}
+
+/** The manager that hands the services over. */
+export interface Source extends Manager {
+  /** Whether the operator, and not an earlier handover, has put the cluster in maintenance. */
+  isKeptInMaintenance(): Promise<boolean>;
+  /** Enters maintenance. Resolves once no action is pending, and a reboot of this node would not end the maintenance. */
+  freeze(): Promise<Snapshot>;
+  /** @throws SystoleError if a stop would stop services, or lose a change that was made since the snapshot */
+  confirmFrozen(snapshot: Snapshot): Promise<void>;
+  /** Keeps it from starting at boot. */
+  disable(): Promise<void>;
+  /** Stops it on this node, with its use of the watchdog. The node keeps its vote, where the others need that. */
+  stop(): Promise<void>;
+  /** Ends what had to stay until it was stopped on all nodes. */
+  release(): Promise<void>;
+}
+
+/** The manager that takes the services over. */
+export interface Target extends Manager {
+  /** Prepares its files, so that it starts without a service to manage. */
+  install(): Promise<void>;
+  /** Starts it, now and at boot. */
+  start(): Promise<void>;
+  /** Gives it the watchdog, if it needs that before its configuration. */
+  arm(snapshot: Snapshot): Promise<void>;
+  /** Sets this node's attributes, the tickets that it lacks, and the files that this node needs. */
+  carry(snapshot: Snapshot): Promise<void>;
+  /** Applies the configuration, in maintenance. */
+  load(snapshot: Snapshot, wasInMaintenance: boolean): Promise<void>;
+  /** If true, every node has done every step, whatever it announces. */
+  hasLoaded(snapshot: Snapshot): Promise<boolean>;
+  /** Removes this node's position, where users would see it. */
+  withdraw(): Promise<void>;
+  /** Whether it is still in the maintenance of the handover. */
+  isHeld(): Promise<boolean>;
+  /** The reasons not to leave maintenance, a sentence each. */
+  obstacles(): Promise<readonly string[]>;
+  leaveMaintenance(): Promise<void>;
+}
+
+/** What a handover needs of its node. */
+export interface Host {
+  readonly source: Source;
+  readonly target: Target;
+  bootId(): string;
+  save(journal: Journal): void;
+  /** Polls until `missing` is empty. @throws SystoleError if that takes too long */
+  waitFor(missing: () => Promise<readonly string[]>): Promise<void>;
+  report(text: string): void;
+}

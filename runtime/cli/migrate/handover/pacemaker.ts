@@ -1,0 +1,81 @@
+// Reads and changes the running Pacemaker, through its own commands.
+
+import { readFileSync } from "node:fs";
+import { parseXml } from "../../../compat/xml.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { runPacemakerTool } from "../source/pacemaker-tools.ts";
+import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { clusterNodes } from "../convert/state.ts";
+import { isInMaintenance } from "./configuration.ts";
+import { type Manager, POSITION_ATTRIBUTE } from "./managers.ts";
+import { isPacemakerRunning } from "./pacemaker-stack.ts";
+import { commandError, until } from "./units.ts";
+
+export const PACEMAKER_DIRECTORY = "/var/lib/pacemaker";
+export const CIB_DIRECTORY = `${PACEMAKER_DIRECTORY}/cib`;
+
+type ToolOptions = Parameters<typeof runPacemakerTool>[2];
+
+/** A private attribute is not in the CIB, so it causes no transition. */
+export const pacemaker: Manager = {
+  name: "Pacemaker",
+  async publish(position) {
+    if (!isPacemakerRunning()) return;
+    await runPacemakerTool("attrd_updater", ["--private", "--name", POSITION_ATTRIBUTE, "--update", position]);
+  },
+  async positions() {
+    const output = await answerOf("attrd_updater", ["--query", "--all", "--name", POSITION_ATTRIBUTE]);
+    const lines = (output ?? "").matchAll(/ host="([^"]*)" value="([^"]*)"/g);
+    return new Map([...lines].map(([, node = "", position = ""]) => [node, position]));
+  },
+};
+
+/** @throws SystoleError `migration-step` if it fails */
+export async function runTool(name: string, words: readonly string[], options?: ToolOptions): Promise<string> {
+  const { code, stdout, stderr } = await runPacemakerTool(name, words, options);
+  if (code !== 0) throw commandError(`${name} ${words[0]}`, stderr || stdout);
+  return stdout;
+}
+
+async function answerOf(name: string, words: readonly string[]): Promise<string | undefined> {
+  if (!isPacemakerRunning()) return undefined;
+  const { code, stdout } = await runPacemakerTool(name, words);
+  return code === 0 ? stdout : undefined;
+}
+
+/** Undefined while Pacemaker does not answer. */
+export async function liveCib(): Promise<Element | undefined> {
+  const xml = await answerOf("cibadmin", ["--query"]);
+  return xml === undefined ? undefined : parseXml(xml);
+}
+
+/** What Pacemaker would start with. Undefined if there is no such file. */
+export function storedCib(): Element | undefined {
+  try {
+    return parseXml(readFileSync(`${CIB_DIRECTORY}/cib.xml`, "utf8"));
+  } catch {
+    return undefined;
+  }
+}
+
+export function awaitCib(): Promise<Element> {
+  return until("Pacemaker has not answered", liveCib);
+}
+
+/** The CIB once all nodes are online, and the controller has nothing left to do. */
+export function idleCib(nodes: readonly string[]): Promise<Element> {
+  return until(`Pacemaker has not become idle with ${nodes.join(", ")} online`, async () => {
+    const cib = await liveCib();
+    if (cib === undefined || !nodes.every((node) => findNodeState(cib, node)?.attributes["join"] === "member")) return false;
+
+    const leader = clusterNodes(cib).find(({ id }) => id === cib.attributes["dc-uuid"]);
+    const state = leader && (await answerOf("crmadmin", ["--status", leader.name]));
+    return state?.includes("S_IDLE") === true && liveCib();
+  });
+}
+
+export async function setMaintenance(isWanted: boolean): Promise<void> {
+  if (isInMaintenance(await awaitCib()) === isWanted) return;
+  await runTool("crm_attribute", ["--type", "crm_config", "--name", "maintenance-mode", "--update", `${isWanted}`]);
+  await until("maintenance-mode has not changed", async () => isInMaintenance(await awaitCib()) === isWanted);
+}

@@ -1,0 +1,121 @@
+// The steps of a handover on one node, in either direction. No node begins a step before all have done the previous one.
+// docs/internals/migration.md has the reasons for their order.
+
+import assert from "node:assert/strict";
+import { hasReached, type Journal, type Snapshot, STEPS, type Step } from "./journal.ts";
+import type { Host } from "./managers.ts";
+
+export type Outcome =
+  | { readonly state: "finished" | "kept-in-maintenance" }
+  | { readonly state: "held"; readonly obstacles: readonly string[] };
+
+interface StepSpec {
+  readonly run: (host: Host, journal: Journal) => Promise<Partial<Journal> | undefined> | Promise<void>;
+  readonly text?: (host: Host) => string;
+}
+
+const SPECS: Readonly<Record<Exclude<Step, "checked">, StepSpec>> = {
+  started: {
+    text: ({ source, target }) => `Starting ${target.name} beside ${source.name}.`,
+    async run({ target }) {
+      await target.install();
+      await target.start();
+    },
+  },
+  noted: { run: async ({ source }) => ({ wasInMaintenance: await source.isKeptInMaintenance() }) },
+  frozen: {
+    text: () => "Entering maintenance. Nothing fails over from now on.",
+    run: async ({ source }) => ({ snapshot: await source.freeze() }),
+  },
+  stopped: {
+    text: ({ source }) => `Stopping ${source.name}. The services keep running.`,
+    async run({ source }, journal) {
+      await source.confirmFrozen(snapshotOf(journal));
+      await source.disable();
+      await source.stop();
+    },
+  },
+  armed: { run: ({ target }, journal) => target.arm(snapshotOf(journal)) },
+  carried: {
+    text: ({ target }) => `Carrying the state and the configuration over to ${target.name}.`,
+    run({ target, bootId }, journal) {
+      // A reboot has ended the services that the attributes describe, and this node's part in holding the tickets.
+      const snapshot = snapshotOf(journal);
+      return target.carry(snapshot.bootId === bootId() ? snapshot : { ...snapshot, attributes: [], tickets: [] });
+    },
+  },
+  released: { run: ({ source }) => source.release() },
+  loaded: {
+    async run({ target }, journal) {
+      const snapshot = snapshotOf(journal);
+      if (journal.node !== journal.nodes[0] || (await target.hasLoaded(snapshot))) return;
+      await target.load(snapshot, journal.wasInMaintenance === true);
+    },
+  },
+};
+
+/** Does the steps that the journal lacks. Resolves when the new manager has the services, in maintenance. */
+export async function handOver(host: Host, first: Journal): Promise<Journal> {
+  let journal = first;
+  if (hasReached(journal.done, "started")) await host.target.start();
+
+  for (const step of STEPS) {
+    if (step === "checked" || hasReached(journal.done, step)) continue;
+    await host.waitFor(() => missingNodes(host, journal));
+
+    const { run, text } = SPECS[step];
+    if (text !== undefined) host.report(text(host));
+    journal = { ...journal, ...(await run(host, journal)), done: step };
+    host.save(journal);
+  }
+
+  await host.waitFor(() => missingNodes(host, journal));
+  await host.target.withdraw();
+  return journal;
+}
+
+/** Leaves maintenance if nothing speaks against it. Any one node can do that. */
+export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
+  const { target } = host;
+  if (journal.wasInMaintenance === true) return { state: "kept-in-maintenance" };
+
+  if (await target.isHeld()) {
+    host.report(`Checking what ${target.name} would do without maintenance.`);
+    const obstacles = await target.obstacles();
+    // Another node may have concluded meanwhile.
+    const isHeld = await target.isHeld();
+    if (isHeld && obstacles.length > 0) return { state: "held", obstacles };
+    if (isHeld) await target.leaveMaintenance();
+  }
+  host.save({ ...journal, isFinished: true });
+  return { state: "finished" };
+}
+
+function snapshotOf({ snapshot }: Journal): Snapshot {
+  assert.ok(snapshot !== undefined, "the step frozen takes the snapshot");
+  return snapshot;
+}
+
+/** Announces this node's position, and returns the nodes that are behind it. A manager that restarts forgets the positions. */
+async function missingNodes({ source, target }: Host, journal: Journal): Promise<string[]> {
+  const { direction, agreement, done, node, nodes } = journal;
+  if (hasReached(done, "released") && (await target.hasLoaded(snapshotOf(journal)))) return [];
+
+  const own = [direction, agreement, done].join("/");
+  const boards: ReadonlyMap<string, string>[] = [];
+  for (const manager of hasReached(done, "stopped") ? [target] : [source, target]) {
+    const board = await manager.positions();
+    if (board.get(node) !== own) await manager.publish(own);
+    boards.push(board);
+  }
+
+  return nodes.flatMap((name) => {
+    const positions = boards.flatMap((board) => board.get(name) ?? []).map((position) => position.split("/"));
+    const alike = positions.filter(([way]) => way === direction);
+    const steps = alike.flatMap(([, digest, step]) => STEPS.filter((one) => digest === agreement && one === step));
+    if (steps.some((step) => hasReached(step, done))) return [];
+
+    const differs = name !== node && alike.length > 0 && steps.length === 0;
+    return differs ? `${name} (it has other options, another corosync.conf or another key)` : name;
+  });
+}

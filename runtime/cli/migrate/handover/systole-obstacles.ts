@@ -1,0 +1,68 @@
+// The reasons why Systole must not leave the maintenance of a migration: it would touch a service, or could not fail over.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";
+import type { NodeLoss } from "../../../client/what-if/types.ts";
+import { whatIfAssuming } from "../../../client/what-if/what-if.ts";
+import { applyEdits } from "../../../kernel/cib/edits.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { maintenanceEdits } from "../../../model/edits/cluster.ts";
+import { resourcePlaces } from "../../../model/edits/plan.ts";
+import { orThrow, refused } from "../../../os/errors.ts";
+import type { LocalNode } from "./systole.ts";
+import { until } from "./units.ts";
+
+/** A watchdog is armed, and an arbiter asked, a moment after the configuration arrives. */
+const ATTEMPTS = 4;
+const PAUSE_MS = 3_000;
+
+/** Why a service stays down, unless the configuration wants that. Pacemaker had the same constraints. */
+const FAULTS: ReadonlySet<string> = new Set(["not-fenced", "no-quorum", "preflight"]);
+const UNVERIFIED: ReadonlySet<string> = new Set(["device-unread", "arbiter-unasked"]);
+
+export async function systoleObstacles(node: LocalNode): Promise<string[]> {
+  const cib = await until("The probes have not finished", async () => {
+    const idle = await node.idleCib();
+    return !hasProbes(idle) && idle;
+  });
+  const touched = touchedServices(cib, withoutMaintenance(cib));
+
+  for (let attempt = 1; ; attempt += 1) {
+    const { losses } = await node.use((session) => whatIfAssuming(session, (now) => settledCib(withoutMaintenance(now))));
+    const faults = losses.flatMap(faultsOf);
+    if (faults.length === 0 || attempt === ATTEMPTS) return [...touched, ...new Set(faults)];
+    await sleep(PAUSE_MS);
+  }
+}
+
+function hasProbes(cib: Element): boolean {
+  return scheduleNow(cib).graph.synapses.some(({ action }) => action.kind === "resource" && action.operation === "monitor");
+}
+
+function withoutMaintenance(cib: Element): Element {
+  const edited = applyEdits(cib, orThrow(maintenanceEdits(cib, false)).edits);
+  if (!edited.ok) throw refused(edited.code, edited.reason);
+  return edited.cib;
+}
+
+/** A fence device has no process, so its start touches nothing. */
+export function touchedServices(before: Element, after: Element): string[] {
+  const places = resourcePlaces(before);
+  const isDevice = (id: string) => places.get(baseId(id))?.element.attributes["class"] === "stonith";
+  return scheduleChanged(before, after)
+    .summary.filter(({ verb, subject, blocked }) => verb !== "Leave" && blocked !== true && !isDevice(subject))
+    .map(({ verb, subject, detail, reason = "" }) => `Planned: ${verb} ${subject} ${detail} ${reason}`.replace(/\s+/g, " ").trim());
+}
+
+function faultsOf({ node, quorum, fencing, effects, doubts }: NodeLoss): string[] {
+  const withoutNode = (text: string) => `Without ${node}: ${text}`;
+  if (quorum.code === "last-node") return [];
+  if (quorum.code !== "kept") return [withoutNode(quorum.text)];
+  if (fencing.code !== "ready" && fencing.code !== "disabled") return [fencing.text];
+
+  const outages = effects.flatMap(({ resource, reasons }) =>
+    reasons.filter(({ code }) => FAULTS.has(code)).map(({ text }) => `${resource} stays down, because ${text}.`),
+  );
+  return [...outages.map(withoutNode), ...doubts.filter(({ code }) => UNVERIFIED.has(code)).map(({ text }) => text)];
+}
