@@ -46,7 +46,7 @@ test("a database with watchdog fencing is migrated under a client, and then fail
 
   await t.test("migrated again, a replica takes over after a power cut", async () => {
     await migrate();
-    assert.deepEqual(site.watchdogs.map(({ resetMs }) => resetMs), [undefined, undefined, undefined]);
+    assert.deepEqual(site.reset, []);
     const { answer: last } = await client.served();
     // Redis replicates asynchronously.
     for (const name of site.names) await site.until(name, `(( $(redis-cli get count) >= ${last} )) && echo has`, /has/);
@@ -54,7 +54,6 @@ test("a database with watchdog fencing is migrated under a client, and then fail
     await site.powerOff(primary);
 
     assert.ok(Number((await client.served()).answer) > Number(last));
-    const reset = site.names.filter((_, at) => site.watchdogs[at]?.resetMs !== undefined);
-    assert.deepEqual(reset, [primary], "its watchdog was armed, and has expired first");
+    assert.deepEqual(site.reset, [primary], "its watchdog was armed, and has expired first");
   });
 });

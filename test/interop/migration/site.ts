@@ -37,12 +37,10 @@ export interface SiteOptions {
 export class Site {
   readonly cluster: Cluster<SystemdMachine>;
   readonly names: readonly string[];
-  readonly watchdogs: FakeWatchdog[] = [];
-  /** The nodes that the fence device has switched off, in order. */
-  readonly fenced: string[] = [];
   /** With `hasSsh`, it logs in on the other machines. */
   readonly ssh: string;
   readonly #options: SiteOptions;
+  readonly #watchdogs = new Map<string, FakeWatchdog>();
 
   constructor(cluster: Cluster<SystemdMachine>, options: SiteOptions) {
     this.cluster = cluster;
@@ -64,6 +62,11 @@ export class Site {
     await Promise.all(site.names.map((name) => site.#install(scope, name)));
     await site.until("n1", "crm_mon -1", new RegExp(`Online: \\[ ${site.names.join(" ")} \\]`));
     return site;
+  }
+
+  /** The machines whose watchdog has expired. */
+  get reset(): string[] {
+    return this.names.filter((name) => this.#watchdogs.get(name)?.resetMs !== undefined);
   }
 
   /** The prefix that runs a command on a machine, or on the "client". */
@@ -137,7 +140,7 @@ export class Site {
     await this.boot(name);
 
     const watchdog = hasSbd ? new FakeWatchdog(this.cluster, node, WATCHDOG_SECONDS * 1_000) : undefined;
-    if (watchdog !== undefined) this.watchdogs.push(watchdog);
+    if (watchdog !== undefined) this.#watchdogs.set(name, watchdog);
     scope.after(() => watchdog?.close());
 
     const files = {
@@ -176,9 +179,7 @@ export class Site {
     mkdirSync(directory);
     const watcher = watch(directory, (_, file) => {
       const name = this.names.find((one) => file === `${one}.off`);
-      if (name === undefined || this.fenced.includes(name)) return;
-      this.fenced.push(name);
-      void this.powerOff(name);
+      if (name !== undefined) void this.powerOff(name);
     });
     scope.after(() => watcher.close());
   }

@@ -16,6 +16,7 @@ import { checkBack, pacemakerTarget, reviveSystole, systoleSource } from "../../
 import { checkForward, pacemakerSource, systoleTarget } from "../../migrate/handover/forward.ts";
 import { type Journal, readJournal, writeJournal } from "../../migrate/handover/journal.ts";
 import type { Host } from "../../migrate/handover/managers.ts";
+import { requirePacemaker } from "../../migrate/handover/pacemaker.ts";
 import { Peers, shellText } from "../../migrate/handover/peers.ts";
 import { conclude, handOver, type Outcome } from "../../migrate/handover/sequence.ts";
 import { LocalNode } from "../../migrate/handover/systole.ts";
@@ -50,6 +51,8 @@ export async function runMigrate(io: CliIo, flags: MigrateFlags): Promise<void> 
 
   const isBegun = earlier?.direction === "forward" && local.config !== undefined;
   const journal = isBegun ? earlier : await beginForward(io, flags);
+  requirePacemaker(journal.done);
+
   const words = wordsOf(flags);
   if (words.length > 0 && words.join() !== journal.words.join())
     say(io, flags, `The options of the first run apply: ${shellText(journal.words) || "none"}.`);
@@ -87,7 +90,11 @@ async function beginBack(io: CliIo, flags: MigrateFlags, local: LocalNode, earli
 async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
   if (process.getuid?.() !== 0) throw new SystoleError("socket-permission", "A migration needs root. Nothing was changed.");
   // An interruption is safe at any point.
-  if (flags.follow) process.stdin.on("end", () => io.exit(EXIT.failed)).resume().unref?.();
+  const abandon = (): void => {
+    io.err("systole: The connection to the node that has started this command is closed.\n");
+    io.exit(EXIT.failed);
+  };
+  if (flags.follow) process.stdin.on("end", abandon).resume().unref?.();
 
   const lock = async () => {
     const server = createServer().listen(LOCK).unref();
@@ -121,22 +128,24 @@ async function run(io: CliIo, flags: MigrateFlags, journal: Journal, managers: P
   const waitFor: Host["waitFor"] = (missing) => awaitNodes(missing, peers, shellText(command), report);
   const host: Host = { ...managers, bootId: containerBootId, save: writeJournal, report, waitFor };
 
-  if (journal.isFinished === true) return printOutcome(io, flags, host, { state: "finished" });
+  if (journal.isFinished === true) return printOutcome(io, flags, host, await conclude(host, journal));
 
   const others = journal.nodes.filter((node) => node !== journal.node);
   if (flags.ssh !== false && !flags.follow)
     for (const node of others) peers.start(flags.ssh, node, command, report);
 
-  try {
+  // The node that has started the others concludes for them.
+  if (flags.follow) return void (await handOver(host, journal));
+
+  const finish = async (): Promise<Outcome> => {
     const last = await handOver(host, journal);
-    if (flags.follow) return;
     await peers.ended();
-    printOutcome(io, flags, host, await conclude(host, last));
-  } catch (error) {
-    throw flags.follow ? error : withWayOn(error, isForward);
-  } finally {
-    peers.close();
-  }
+    return conclude(host, last);
+  };
+  const outcome = await finish()
+    .catch((error: unknown) => Promise.reject(withWayOn(error, isForward)))
+    .finally(() => peers.close());
+  printOutcome(io, flags, host, outcome);
 }
 
 async function awaitNodes(missing: () => Promise<readonly string[]>, peers: Peers, command: string, report: Host["report"]): Promise<void> {
@@ -162,7 +171,6 @@ async function awaitNodes(missing: () => Promise<readonly string[]>, peers: Peer
 function withWayOn(error: unknown, isForward: boolean): unknown {
   if (!(error instanceof SystoleError) && systemCode(error) === "") return error;
   const known = error instanceof SystoleError ? error : refused("migration-step", errorText(error));
-  if (known.code === "migration-held") return known;
 
   const way = isForward ? `Run "systole migrate" again to resume, or "systole migrate back" to return.` : `Run "systole migrate back" again to resume.`;
   return refused(known.code, known.message, [...known.details, way]);
@@ -177,6 +185,6 @@ function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name } }: Host
   }
 
   const isKept = outcome.state === "kept-in-maintenance";
-  const text = isKept ? `${name} has the services. The cluster was in maintenance, and stays so. To end that: ${leave}` : `Done. ${name} manages the services.`;
+  const text = isKept ? `${name} has the services. The maintenance that you have entered goes on. To end it: ${leave}` : `Done. ${name} manages the services.`;
   printResult(io, flags, { manager: name, maintenance: isKept }, text);
 }

@@ -24,7 +24,7 @@ import { agentsById, copyAgentState } from "./agent-state.ts";
 import { isInMaintenance, nodeNames, refuseBlocking, requireFrozen, resourceIds, snapshotFor } from "./configuration.ts";
 import { hasReached, type Journal, type Snapshot } from "./journal.ts";
 import type { Source, Target } from "./managers.ts";
-import { awaitCib, CIB_DIRECTORY, idleCib, liveCib, PACEMAKER_DIRECTORY, pacemaker, runTool, setMaintenance } from "./pacemaker.ts";
+import { awaitCib, CIB_DIRECTORY, idleCib, liveCib, PACEMAKER_DIRECTORY, pacemaker, requirePacemaker, runTool, setMaintenance } from "./pacemaker.ts";
 import { pacemakerObstacles } from "./pacemaker-obstacles.ts";
 import { disableUnits, enableUnits, isPacemakerRunning, startFindings, startPacemaker } from "./pacemaker-stack.ts";
 import { hasHold, type LocalNode, NODE_FILE } from "./systole.ts";
@@ -47,6 +47,7 @@ export async function checkBack(
   // Another node may have begun a migration that this one has not joined.
   const survey = earlier?.survey ?? (await surveyPacemaker());
   const { done = "checked", wasInMaintenance, snapshot, enabledUnits = [] } = earlier ?? {};
+  requirePacemaker(done);
   const journal: Journal = {
     direction: "back",
     done: "checked",
@@ -181,7 +182,10 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
       return running !== undefined && resourceIds(running).length > 0;
     },
     withdraw: async () => {},
-    isHeld: async () => isInMaintenance(await awaitCib()),
+    async maintenance(latest) {
+      if (!isInMaintenance(await awaitCib())) return "none";
+      return latest.wasInMaintenance || latest.isFinished ? "operator" : "handover";
+    },
     obstacles: async () => pacemakerObstacles(await idleCib(nodes)),
     async leaveMaintenance() {
       await setMaintenance(false);

@@ -149,9 +149,10 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
       const wanted = resourceIds(cibOf(snapshot));
       return running !== undefined && resourceIds(running).some((id) => wanted.includes(id));
     },
-    async isHeld() {
+    async maintenance() {
       const cib = await local.cib();
-      return isInMaintenance(cib) && hasHold(cib);
+      if (!isInMaintenance(cib)) return "none";
+      return hasHold(cib) ? "handover" : "operator";
     },
     obstacles: () => systoleObstacles(local),
     async leaveMaintenance() {

@@ -54,7 +54,7 @@ const journalSchema = Type.Object({
       snapshot: Type.Optional(snapshotSchema),
     }),
   ),
-  /** This node has seen the end of the maintenance. */
+  /** This node has concluded the handover. */
   isFinished: Type.Optional(Type.Boolean()),
 });
 

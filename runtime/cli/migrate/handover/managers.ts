@@ -45,8 +45,8 @@ export interface Target extends Manager {
   hasLoaded(snapshot: Snapshot): Promise<boolean>;
   /** Removes this node's position, where users would see it. */
   withdraw(): Promise<void>;
-  /** Whether it is still in the maintenance of the handover. */
-  isHeld(): Promise<boolean>;
+  /** Who has put it in maintenance. */
+  maintenance(journal: Journal): Promise<"none" | "handover" | "operator">;
   /** The reasons not to leave maintenance, a sentence each. */
   obstacles(): Promise<readonly string[]>;
   leaveMaintenance(): Promise<void>;

@@ -7,6 +7,8 @@ import { runPacemakerTool } from "../source/pacemaker-tools.ts";
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { clusterNodes } from "../convert/state.ts";
 import { isInMaintenance } from "./configuration.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import { hasReached, type Step } from "./journal.ts";
 import { type Manager, POSITION_ATTRIBUTE } from "./managers.ts";
 import { isPacemakerRunning } from "./pacemaker-stack.ts";
 import { commandError, until } from "./units.ts";
@@ -56,6 +58,12 @@ export function storedCib(): Element | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Until the snapshot, a handover reads Pacemaker, and meets the other nodes there. @throws SystoleError `pacemaker-unreachable` */
+export function requirePacemaker(done: Step): void {
+  if (hasReached(done, "frozen") || isPacemakerRunning()) return;
+  throw new SystoleError("pacemaker-unreachable", "Pacemaker is not running on this node. Start it, and run this again.");
 }
 
 export function awaitCib(): Promise<Element> {

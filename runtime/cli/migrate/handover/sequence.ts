@@ -77,18 +77,19 @@ export async function handOver(host: Host, first: Journal): Promise<Journal> {
 /** Leaves maintenance if nothing speaks against it. Any one node can do that. */
 export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
   const { target } = host;
-  if (journal.wasInMaintenance === true) return { state: "kept-in-maintenance" };
+  const isHeld = async () => (await target.maintenance(journal)) === "handover";
 
-  if (await target.isHeld()) {
+  if (await isHeld()) {
     host.report(`Checking what ${target.name} would do without maintenance.`);
     const obstacles = await target.obstacles();
     // Another node may have concluded meanwhile.
-    const isHeld = await target.isHeld();
-    if (isHeld && obstacles.length > 0) return { state: "held", obstacles };
-    if (isHeld) await target.leaveMaintenance();
+    const isStillHeld = await isHeld();
+    if (isStillHeld && obstacles.length > 0) return { state: "held", obstacles };
+    if (isStillHeld) await target.leaveMaintenance();
   }
+
   host.save({ ...journal, isFinished: true });
-  return { state: "finished" };
+  return { state: (await target.maintenance(journal)) === "none" ? "finished" : "kept-in-maintenance" };
 }
 
 function snapshotOf({ snapshot }: Journal): Snapshot {

@@ -65,7 +65,8 @@ export class FakeMachine {
 export class FakeCluster {
   readonly machines: readonly FakeMachine[];
   isOldInMaintenance = false;
-  newState: "empty" | "maintenance" | "managing" = "empty";
+  /** Without services, or who has put the new manager in maintenance. */
+  newState: "empty" | "handover" | "operator" | "none" = "empty";
   obstacles: readonly string[] = [];
 
   constructor(names: readonly string[]) {
@@ -146,17 +147,17 @@ export class FakeCluster {
           assert.ok(this.machines.every((one) => one.isArmed), "a restart would lose the attributes");
           machine.carried = attributes.map(({ name }) => name);
         }),
-      load: () =>
+      load: (_snapshot, wasInMaintenance) =>
         change(() => {
           assert.ok(this.#isOldGone() && this.machines.every((one) => one.carried && one.isReleased));
           assert.equal(this.newState, "empty");
-          this.newState = "maintenance";
+          this.newState = wasInMaintenance ? "operator" : "handover";
         }),
       hasLoaded: async () => machine.new.isRunning && this.newState !== "empty",
       withdraw: () => change(() => Object.assign(machine.new, { position: undefined })),
-      isHeld: async () => this.newState === "maintenance",
+      maintenance: async () => (this.newState === "empty" ? assert.fail("nothing is loaded") : this.newState),
       obstacles: async () => this.obstacles,
-      leaveMaintenance: () => change(() => Object.assign(this, { newState: "managing" })),
+      leaveMaintenance: () => change(() => Object.assign(this, { newState: "none" })),
     };
   }
 

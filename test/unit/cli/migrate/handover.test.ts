@@ -45,7 +45,7 @@ for (const fault of ["kill", "reboot"]) {
           victim.reboot();
         });
 
-        assert.equal(cluster.newState, "managing");
+        assert.equal(cluster.newState, "none");
         for (const machine of cluster.machines) {
           assert.deepEqual(machine.carried, isStale && machine === victim ? [] : ["score"], `fuse ${fuse}`);
           assert.equal(machine.new.position, undefined);
@@ -75,7 +75,7 @@ test("a cluster that was in maintenance stays so", async () => {
   cluster.isOldInMaintenance = true;
 
   assert.deepEqual(await runAll(cluster), NAMES.map(() => ({ state: "kept-in-maintenance" })));
-  assert.equal(cluster.newState, "maintenance");
+  assert.equal(cluster.newState, "operator");
 });
 
 test("an obstacle holds the cluster in maintenance, until the command runs again on any one node", async () => {
@@ -83,13 +83,13 @@ test("an obstacle holds the cluster in maintenance, until the command runs again
   const obstacles = ["n1 cannot be fenced."];
   cluster.obstacles = obstacles;
   assert.deepEqual(await runAll(cluster), NAMES.map(() => ({ state: "held", obstacles })));
-  assert.equal(cluster.newState, "maintenance");
+  assert.equal(cluster.newState, "handover");
 
   cluster.obstacles = [];
   const last = cluster.machines.at(-1);
   assert.ok(last);
   assert.deepEqual(await cluster.run(last), { state: "finished" });
-  assert.equal(cluster.newState, "managing");
+  assert.equal(cluster.newState, "none");
 });
 
 /** The digest of an operation without parameters. */
