@@ -16,6 +16,7 @@ export const WEB_STACK = `<group id="site">${VIP}${primitive("web", "heartbeat:n
 /** nginx answers with the name of its machine and the id of its worker, so a restart shows in the answers. */
 export const WEB_SET_UP = `cat > /etc/nginx/site.conf <<'END'
 pid /run/nginx.pid;
+error_log /var/log/nginx/error.log;
 events {}
 http { access_log off; server { listen 80; return 200 "$hostname $pid\\n"; } }
 END`;
