@@ -167,6 +167,8 @@ export const ERROR_CODES = {
   unstartable: ["failed", "The service runs, but could not start again, so it was not restarted."],
   "not-ready": ["failed", "Some node cannot be fenced."],
   "migration-blocked": ["failed", "The cluster cannot be migrated as it is."],
+  "migration-step": ["failed", "A step of a migration has failed. The command resumes when it is run again."],
+  "migration-held": ["failed", "The services are handed over, but the cluster stays in maintenance."],
   "not-survived": ["failed", "The cluster would not survive the loss of some node."],
   "not-told": ["failed", "A test alert was not delivered."],
   findings: ["failed", "The health check found problems."],

@@ -32,7 +32,10 @@ test("a database with watchdog fencing is migrated under a client, and then fail
     await client.served();
     assert.equal(client.failed, 0);
     assert.deepEqual(await servers(), before);
-    assert.deepEqual(await site.everywhere("ps -e -o comm= | grep -xE 'sbd|corosync|pacemakerd' | sort -u | xargs || true"), site.names.map(() => daemons));
+    assert.deepEqual(
+      await site.everywhere("ps -e -o comm= | grep -xE 'sbd|corosync|pacemakerd' | sort -u | xargs || true"),
+      site.names.map(() => daemons),
+    );
   };
   const migrate = () => handOver("--detection-timeout 4s", "");
 

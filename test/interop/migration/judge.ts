@@ -24,7 +24,13 @@ END`;
 /** Only decides how long a request to a machine without power takes. */
 const REQUEST_TIMEOUT_MS = 10_000;
 
-export function clientOf(scope: Scope, site: Site, command: readonly string[], request: string, answer: RegExp): Client {
+export function clientOf(
+  scope: Scope,
+  site: Site,
+  command: readonly string[],
+  request: string,
+  answer: RegExp,
+): Client {
   const session = new Session([...site.enter("client"), ...command], REQUEST_TIMEOUT_MS);
   const client = new Client([session.channel((own) => own.ask(request, answer))], { pauseMs: 200 });
   scope.after(() => client.stop());
@@ -46,7 +52,10 @@ export async function assertUndisturbed(client: Client): Promise<void> {
 /** Runs a command, and kills it as soon as it prints a matching line. */
 export async function interrupt(site: Site, node: string, command: string, line: RegExp): Promise<void> {
   const [program = "", ...words] = [...site.enter(node), "sh", "-c", `echo $$; exec ${command} 2>&1`];
-  const child = spawn(program, words, { stdio: ["ignore", "pipe", "inherit"], env: { PATH: "/usr/local/bin:/usr/sbin:/usr/bin" } });
+  const child = spawn(program, words, {
+    stdio: ["ignore", "pipe", "inherit"],
+    env: { PATH: "/usr/local/bin:/usr/sbin:/usr/bin" },
+  });
   const ended = once(child, "exit");
 
   const lines: string[] = [];

@@ -14,7 +14,11 @@ import type { Requirement } from "../../lab/requires.ts";
 import { FakeWatchdog } from "../../process/watchdog-fake.ts";
 import type { Scope } from "../../scope.ts";
 
-export const PACEMAKER: readonly Requirement[] = [...SYSTEMD, "overlays", { corosync: "corosync", pacemakerd: "pacemaker" }];
+export const PACEMAKER: readonly Requirement[] = [
+  ...SYSTEMD,
+  "overlays",
+  { corosync: "corosync", pacemakerd: "pacemaker" },
+];
 
 /** Of the fence device, which fails without it. */
 export const PASSWORD = "open-sesame";
@@ -46,7 +50,12 @@ export class Site {
     this.cluster = cluster;
     this.#options = options;
     this.names = cluster.nodes.map(({ name }) => name);
-    const settings = ["BatchMode=yes", "IdentitiesOnly=yes", "StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null"];
+    const settings = [
+      "BatchMode=yes",
+      "IdentitiesOnly=yes",
+      "StrictHostKeyChecking=no",
+      "UserKnownHostsFile=/dev/null",
+    ];
     this.ssh = `ssh -F /dev/null -i ${cluster.directory}/id ${settings.map((option) => `-o ${option}`).join(" ")}`;
   }
 
@@ -135,7 +144,8 @@ export class Site {
     const node = this.cluster.node(name);
     const machine = this.cluster.machine(node);
     const units = isPlain ? [] : ["corosync", "pacemaker", ...(hasSbd ? ["sbd"] : [])];
-    for (const unit of units) machine.unit(`${unit}.service`, readFileSync(`/lib/systemd/system/${unit}.service`, "utf8"));
+    for (const unit of units)
+      machine.unit(`${unit}.service`, readFileSync(`/lib/systemd/system/${unit}.service`, "utf8"));
     if (!isPlain) machine.unit("systole.service", UNIT.replace("ExecStart=", "ExecStart=/usr/local/bin/"));
     await this.boot(name);
 
@@ -145,7 +155,10 @@ export class Site {
 
     const files = {
       "/etc/hostname": name,
-      "/etc/hosts": ["127.0.0.1 localhost", ...this.cluster.nodes.map((one) => `${LINKS[0]}${one.id} ${one.name}`)].join("\n"),
+      "/etc/hosts": [
+        "127.0.0.1 localhost",
+        ...this.cluster.nodes.map((one) => `${LINKS[0]}${one.id} ${one.name}`),
+      ].join("\n"),
       "/etc/corosync/corosync.conf": corosyncConf(this.names),
       "/etc/default/sbd": watchdog === undefined ? "" : sbdSettings(watchdog.path),
       "/usr/local/bin/systole": `#!/bin/sh\nexec ${process.execPath} ${PROGRAM} "$@"`,
@@ -185,7 +198,12 @@ export class Site {
   }
 }
 
-export function primitive(id: string, agent: string, parameters: Record<string, string>, monitors = monitor(id)): string {
+export function primitive(
+  id: string,
+  agent: string,
+  parameters: Record<string, string>,
+  monitors = monitor(id),
+): string {
   const [provider, type] = agent.split(":");
   const kind = provider === "stonith" ? `class="stonith"` : `class="ocf" provider="${provider}"`;
   const set = `<instance_attributes id="${id}-parameters">${pairs(id, parameters)}</instance_attributes>`;
@@ -204,9 +222,23 @@ function sshServer(key: string): string {
 }
 
 function corosyncConf(names: readonly string[]): string {
-  const nodes = names.flatMap((name, at) => ["node {", `name: ${name}`, `nodeid: ${at + 1}`, `ring0_addr: ${LINKS[0]}${at + 1}`, "}"]);
+  const nodes = names.flatMap((name, at) => [
+    "node {",
+    `name: ${name}`,
+    `nodeid: ${at + 1}`,
+    `ring0_addr: ${LINKS[0]}${at + 1}`,
+    "}",
+  ]);
   return [
-    ...["totem {", "version: 2", "cluster_name: site", `token: ${TOKEN_MS}`, "crypto_cipher: aes256", "crypto_hash: sha256", "}"],
+    ...[
+      "totem {",
+      "version: 2",
+      "cluster_name: site",
+      `token: ${TOKEN_MS}`,
+      "crypto_cipher: aes256",
+      "crypto_hash: sha256",
+      "}",
+    ],
     ...["quorum {", "provider: corosync_votequorum", `two_node: ${Number(names.length === 2)}`, "}"],
     ...["system {", "sched_rr: no", "move_to_root_cgroup: no", "}"],
     ...["logging {", "to_syslog: no", "to_logfile: yes", "logfile: /var/log/corosync/corosync.log", "}"],
@@ -224,11 +256,15 @@ function sbdSettings(device: string): string {
     SBD_SYNC_RESOURCE_STARTUP: "yes",
     SBD_OPTS: '"-T -R"',
   };
-  return Object.entries(settings).map((entry) => entry.join("=")).join("\n");
+  return Object.entries(settings)
+    .map((entry) => entry.join("="))
+    .join("\n");
 }
 
 function fenceAgent(directory: string): string {
-  const parameters = ["action", "port", "password"].map((name) => `<parameter name="${name}"><content type="string"/></parameter>`);
+  const parameters = ["action", "port", "password"].map(
+    (name) => `<parameter name="${name}"><content type="string"/></parameter>`,
+  );
   const actions = ["on", "off", "status", "monitor", "metadata"].map((name) => `<action name="${name}"/>`);
   return `#!/bin/bash
 action=\${2:-} port= password=

@@ -29,8 +29,14 @@ test("a fenced web stack is migrated under a client, and then fails over", { ski
   const client = webClient(t, site);
 
   const migrate = (words = "") => `systole migrate ${words} --yes --ssh '${site.ssh}'`;
-  const units = () => site.everywhere("for unit in pacemaker corosync systole; do systemctl is-enabled $unit 2>/dev/null; systemctl is-active $unit; done | xargs || true");
-  const [underPacemaker, underSystole] = ["enabled active enabled active disabled inactive", "disabled inactive disabled inactive enabled active"];
+  const units = () =>
+    site.everywhere(
+      "for unit in pacemaker corosync systole; do systemctl is-enabled $unit 2>/dev/null; systemctl is-active $unit; done | xargs || true",
+    );
+  const [underPacemaker, underSystole] = [
+    "enabled active enabled active disabled inactive",
+    "disabled inactive disabled inactive enabled active",
+  ];
 
   await t.test("nothing is changed if another node fails its check", async () => {
     await site.sh("n2", `mv ${SECRET_FILE} /run/password`);
@@ -57,12 +63,18 @@ test("a fenced web stack is migrated under a client, and then fails over", { ski
     assert.equal(JSON.parse(await site.sh("n2", migrate("--json"))).maintenance, false);
 
     assert.deepEqual(await units(), [underSystole, underSystole]);
-    assert.doesNotMatch(await site.sh("n1", "systole cib query"), new RegExp(`${PASSWORD}|lrm://|maintenance|systole-migration`));
+    assert.doesNotMatch(
+      await site.sh("n1", "systole cib query"),
+      new RegExp(`${PASSWORD}|lrm://|maintenance|systole-migration`),
+    );
     await assertUndisturbed(client);
   });
 
   await t.test("it returns with the changes made since, and with an agent of Systole", async () => {
-    await site.sh("n1", "systole resource create job process --param program=/bin/sleep --param arguments=86391 --wait");
+    await site.sh(
+      "n1",
+      "systole resource create job process --param program=/bin/sleep --param arguments=86391 --wait",
+    );
     await site.everywhere(`rm ${SECRET_FILE}*`);
     const jobs = () => site.everywhere("pgrep -f '^/bin/sleep 86391' || true");
     const before = await jobs();

@@ -41,7 +41,10 @@ const LOCK_TIMEOUT_MS = 5_000;
 /** An abstract socket, which the kernel frees when the process ends. */
 const LOCK = "\0systole-migrate";
 
-const LEAVE_COMMANDS = { Systole: "systole maintenance off", Pacemaker: "crm_attribute --name maintenance-mode --update false" };
+const LEAVE_COMMANDS = {
+  Systole: "systole maintenance off",
+  Pacemaker: "crm_attribute --name maintenance-mode --update false",
+};
 
 export async function runMigrate(io: CliIo, flags: MigrateFlags): Promise<void> {
   const local = await enter(io, flags);
@@ -58,11 +61,17 @@ export async function runMigrate(io: CliIo, flags: MigrateFlags): Promise<void> 
     say(io, flags, `The options of the first run apply: ${shellText(journal.words) || "none"}.`);
 
   const choices = await choicesOf(io, flagsOf(journal.words));
-  await run(io, flags, journal, { source: pacemakerSource(journal, choices), target: systoleTarget(local, journal, choices) });
+  await run(io, flags, journal, {
+    source: pacemakerSource(journal, choices),
+    target: systoleTarget(local, journal, choices),
+  });
 }
 
 async function beginForward(io: CliIo, flags: MigrateFlags): Promise<Journal> {
-  const { journal, report } = await checkForward(await choicesOf(io, flags), { node: flags.node, words: wordsOf(flags) });
+  const { journal, report } = await checkForward(await choicesOf(io, flags), {
+    node: flags.node,
+    words: wordsOf(flags),
+  });
   say(io, flags, formatCheck(report, renderOptions(io)).trimEnd());
   await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} over to Systole?`);
   writeJournal(journal);
@@ -78,7 +87,12 @@ export async function runBack(io: CliIo, flags: MigrateFlags): Promise<void> {
   await run(io, flags, journal, { source: systoleSource(local, journal), target: pacemakerTarget(local, journal) });
 }
 
-async function beginBack(io: CliIo, flags: MigrateFlags, local: LocalNode, earlier: Journal | undefined): Promise<Journal> {
+async function beginBack(
+  io: CliIo,
+  flags: MigrateFlags,
+  local: LocalNode,
+  earlier: Journal | undefined,
+): Promise<Journal> {
   const { journal, findings } = await checkBack(local, earlier);
   for (const { text } of findings) say(io, flags, text);
   await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} back to Pacemaker?`);
@@ -88,7 +102,8 @@ async function beginBack(io: CliIo, flags: MigrateFlags, local: LocalNode, earli
 
 /** Makes this the only handover on the machine. */
 async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
-  if (process.getuid?.() !== 0) throw new SystoleError("socket-permission", "A migration needs root. Nothing was changed.");
+  if (process.getuid?.() !== 0)
+    throw new SystoleError("socket-permission", "A migration needs root. Nothing was changed.");
   // An interruption is safe at any point.
   const abandon = (): void => {
     io.err("systole: The connection to the node that has started this command is closed.\n");
@@ -102,7 +117,12 @@ async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
       if (systemCode(error) !== "EADDRINUSE") throw error;
     });
   };
-  if (!(await poll(async () => (await lock()) !== undefined, { intervalMs: POLL_INTERVAL_MS, timeoutMs: LOCK_TIMEOUT_MS })))
+  if (
+    !(await poll(async () => (await lock()) !== undefined, {
+      intervalMs: POLL_INTERVAL_MS,
+      timeoutMs: LOCK_TIMEOUT_MS,
+    }))
+  )
     throw new SystoleError("already-running", `"systole migrate" is running on this node already.`);
 
   return new LocalNode({ command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: callerOf(io) });
@@ -115,12 +135,20 @@ function say(io: CliIo, { json, follow }: MigrateFlags, text: string): void {
 async function confirm(io: CliIo, { yes }: MigrateFlags, question: string): Promise<void> {
   if (yes) return;
   if (!io.inIsTerminal)
-    throw new SystoleError("usage", "There is no terminal to ask for confirmation, so nothing was changed. To go on, add --yes.");
+    throw new SystoleError(
+      "usage",
+      "There is no terminal to ask for confirmation, so nothing was changed. To go on, add --yes.",
+    );
   if (!(await askYes(io, `${question} They keep running, but do not fail over until the end.`)))
     throw refused("not-confirmed", "Nothing was changed.");
 }
 
-async function run(io: CliIo, flags: MigrateFlags, journal: Journal, managers: Pick<Host, "source" | "target">): Promise<void> {
+async function run(
+  io: CliIo,
+  flags: MigrateFlags,
+  journal: Journal,
+  managers: Pick<Host, "source" | "target">,
+): Promise<void> {
   const isForward = journal.direction === "forward";
   const command = ["systole", "migrate", ...(isForward ? journal.words : ["back"])];
   const report = (text: string): void => say(io, flags, text);
@@ -131,8 +159,7 @@ async function run(io: CliIo, flags: MigrateFlags, journal: Journal, managers: P
   if (journal.isFinished === true) return printOutcome(io, flags, host, await conclude(host, journal));
 
   const others = journal.nodes.filter((node) => node !== journal.node);
-  if (flags.ssh !== false && !flags.follow)
-    for (const node of others) peers.start(flags.ssh, node, command, report);
+  if (flags.ssh !== false && !flags.follow) for (const node of others) peers.start(flags.ssh, node, command, report);
 
   // The node that has started the others concludes for them.
   if (flags.follow) return void (await handOver(host, journal));
@@ -148,7 +175,12 @@ async function run(io: CliIo, flags: MigrateFlags, journal: Journal, managers: P
   printOutcome(io, flags, host, outcome);
 }
 
-async function awaitNodes(missing: () => Promise<readonly string[]>, peers: Peers, command: string, report: Host["report"]): Promise<void> {
+async function awaitNodes(
+  missing: () => Promise<readonly string[]>,
+  peers: Peers,
+  command: string,
+  report: Host["report"],
+): Promise<void> {
   const startMs = nowMs();
   let [nodes, reported] = ["", ""];
   const hasAll = async (): Promise<boolean> => {
@@ -164,7 +196,10 @@ async function awaitNodes(missing: () => Promise<readonly string[]>, peers: Peer
   };
 
   if (await poll(hasAll, { intervalMs: POLL_INTERVAL_MS, timeoutMs: WAIT_TIMEOUT_MS })) return;
-  throw refused("timeout", `No word from ${nodes}. The command must run on every node, and the nodes must reach each other.`);
+  throw refused(
+    "timeout",
+    `No word from ${nodes}. The command must run on every node, and the nodes must reach each other.`,
+  );
 }
 
 /** Adds what the operator can do after a step has failed. */
@@ -172,19 +207,29 @@ function withWayOn(error: unknown, isForward: boolean): unknown {
   if (!(error instanceof SystoleError) && systemCode(error) === "") return error;
   const known = error instanceof SystoleError ? error : refused("migration-step", errorText(error));
 
-  const way = isForward ? `Run "systole migrate" again to resume, or "systole migrate back" to return.` : `Run "systole migrate back" again to resume.`;
+  const way = isForward
+    ? `Run "systole migrate" again to resume, or "systole migrate back" to return.`
+    : `Run "systole migrate back" again to resume.`;
   return refused(known.code, known.message, [...known.details, way]);
 }
 
 function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name } }: Host, outcome: Outcome): void {
   const leave = LEAVE_COMMANDS[name];
   if (outcome.state === "held") {
-    const again = name === "Systole" ? `"systole migrate" again, or return with "systole migrate back"` : `"systole migrate back" again`;
+    const again =
+      name === "Systole"
+        ? `"systole migrate" again, or return with "systole migrate back"`
+        : `"systole migrate back" again`;
     const text = `${name} has the services, but stays in maintenance: nothing is monitored or fails over.`;
-    throw refused("migration-held", text, [...outcome.obstacles, `Correct this and run ${again}. To accept it: ${leave}`]);
+    throw refused("migration-held", text, [
+      ...outcome.obstacles,
+      `Correct this and run ${again}. To accept it: ${leave}`,
+    ]);
   }
 
   const isKept = outcome.state === "kept-in-maintenance";
-  const text = isKept ? `${name} has the services. The maintenance that you have entered goes on. To end it: ${leave}` : `Done. ${name} manages the services.`;
+  const text = isKept
+    ? `${name} has the services. The maintenance that you have entered goes on. To end it: ${leave}`
+    : `Done. ${name} manages the services.`;
   printResult(io, flags, { manager: name, maintenance: isKept }, text);
 }

@@ -29,7 +29,9 @@ export function copyAgentState(cib: Element, stateDirectory: string, to: "Pacema
     if (!existsSync(from)) continue;
 
     mkdirSync(into, { recursive: true, mode: 0o700 });
-    const instances = openStateStore(from).instances().filter((instance) => agents.get(baseId(instance)) === agent);
+    const instances = openStateStore(from)
+      .instances()
+      .filter((instance) => agents.get(baseId(instance)) === agent);
     for (const file of instances.map((instance) => `${instanceFileName(instance)}.json`))
       copyFileSync(join(from, file), join(into, file));
   }

@@ -4,8 +4,8 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { carriedState } from "../../../client/cib/carried-state.ts";
-import { setMaintenance as maintenanceChange } from "../../../client/nodes/nodes.ts";
 import { getSecret } from "../../../client/cluster/secrets.ts";
+import { setMaintenance as maintenanceChange } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
 import { writePacemakerSecret } from "../../../client/pacemaker-secrets.ts";
 import { formatXml, parseXml } from "../../../compat/xml.ts";
@@ -21,10 +21,27 @@ import { membershipFindings } from "../convert/state.ts";
 import { surveyedCib, surveyPacemaker } from "../source/survey.ts";
 import { blocking, type Finding } from "../types.ts";
 import { agentsById, copyAgentState } from "./agent-state.ts";
-import { isInMaintenance, nodeNames, refuseBlocking, requireFrozen, resourceIds, snapshotFor } from "./configuration.ts";
+import {
+  isInMaintenance,
+  nodeNames,
+  refuseBlocking,
+  requireFrozen,
+  resourceIds,
+  snapshotFor,
+} from "./configuration.ts";
 import { hasReached, type Journal, type Snapshot } from "./journal.ts";
 import type { Source, Target } from "./managers.ts";
-import { awaitCib, CIB_DIRECTORY, idleCib, liveCib, PACEMAKER_DIRECTORY, pacemaker, requirePacemaker, runTool, setMaintenance } from "./pacemaker.ts";
+import {
+  awaitCib,
+  CIB_DIRECTORY,
+  idleCib,
+  liveCib,
+  PACEMAKER_DIRECTORY,
+  pacemaker,
+  requirePacemaker,
+  runTool,
+  setMaintenance,
+} from "./pacemaker.ts";
 import { pacemakerObstacles } from "./pacemaker-obstacles.ts";
 import { disableUnits, enableUnits, isPacemakerRunning, startFindings, startPacemaker } from "./pacemaker-stack.ts";
 import { hasHold, type LocalNode, NODE_FILE } from "./systole.ts";
@@ -62,7 +79,10 @@ export async function checkBack(
 
   await reviveSystole(local, journal);
   const cib = await servicesCib(local, journal);
-  const findings = [...startFindings(survey.sbd.isRunning), ...(cib === undefined ? [] : await findingsOf(cib, journal))];
+  const findings = [
+    ...startFindings(survey.sbd.isRunning),
+    ...(cib === undefined ? [] : await findingsOf(cib, journal)),
+  ];
   refuseBlocking(findings, "The cluster cannot return to Pacemaker yet. Nothing was changed.");
   return { journal, findings };
 }
@@ -81,14 +101,19 @@ async function servicesCib(local: LocalNode, { forward }: Journal): Promise<Elem
 
 async function findingsOf(cib: Element, { survey }: Journal): Promise<Finding[]> {
   const { findings, agents } = convertBack(cib, survey);
-  const missing = agents.filter((agent) => !existsSync(join(EXPORT_DIRECTORY, agent)) && !bundledFiles("resource-agent").has(agent));
+  const missing = agents.filter(
+    (agent) => !existsSync(join(EXPORT_DIRECTORY, agent)) && !bundledFiles("resource-agent").has(agent),
+  );
   const other = await liveCib();
   const busy = "Pacemaker runs here, and has resources of its own. Stop it on all nodes.";
   return [
     ...findings,
     ...membershipFindings(cib),
     ...missing.map((agent) =>
-      blocking("agent-plugin", `The agent ${agent} is your own. Run "systole export ocf FILE ${EXPORT_DIRECTORY}" on each node.`),
+      blocking(
+        "agent-plugin",
+        `The agent ${agent} is your own. Run "systole export ocf FILE ${EXPORT_DIRECTORY}" on each node.`,
+      ),
     ),
     ...(other !== undefined && resourceIds(other).length > 0 ? [blocking("pacemaker-runs", busy)] : []),
   ];
@@ -175,7 +200,9 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
       if (configuration === undefined) return;
       await idleCib(nodes);
       // After --replace, Pacemaker 2.1.5 may hold an election while it probes the services.
-      await runTool("cibadmin", ["--modify", "--scope", "configuration", "--xml-pipe"], { input: formatXml(configuration) });
+      await runTool("cibadmin", ["--modify", "--scope", "configuration", "--xml-pipe"], {
+        input: formatXml(configuration),
+      });
     },
     async hasLoaded({ cibXml }) {
       const running = cibXml === undefined ? undefined : await liveCib();
@@ -194,18 +221,25 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
   };
 }
 
-async function carry(local: LocalNode, { node, nodes }: Journal, { cibXml, attributes, tickets }: Snapshot): Promise<void> {
+async function carry(
+  local: LocalNode,
+  { node, nodes }: Journal,
+  { cibXml, attributes, tickets }: Snapshot,
+): Promise<void> {
   if (cibXml !== undefined) {
     const cib = parseXml(cibXml);
     const bundled = [...new Set(agentsById(cib).values())].filter((agent) => bundledFiles("resource-agent").has(agent));
-    for (const agent of bundled) await writeOcfAgent({ node: process.execPath, overwrite: true }, agent, EXPORT_DIRECTORY);
+    for (const agent of bundled)
+      await writeOcfAgent({ node: process.execPath, overwrite: true }, agent, EXPORT_DIRECTORY);
     copyAgentState(cib, local.stateDirectory, "Pacemaker");
   }
 
   const known = carriedState(await idleCib(nodes)).tickets.map(({ id }) => id);
   for (const { name, value } of attributes) await runTool("attrd_updater", ["--name", name, `--update=${value}`]);
 
-  const states = tickets.filter(({ id }) => !known.includes(id)).map(({ id, attributes }) => element("ticket_state", { ...attributes, id }));
+  const states = tickets
+    .filter(({ id }) => !known.includes(id))
+    .map(({ id, attributes }) => element("ticket_state", { ...attributes, id }));
   const status = formatXml(element("status", {}, [element("tickets", {}, states)]));
   if (states.length > 0) await runTool("cibadmin", ["--modify", "--scope", "status", "--xml-pipe"], { input: status });
 

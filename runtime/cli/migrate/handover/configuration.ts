@@ -1,6 +1,7 @@
 // What a handover reads from the CIB of either manager.
 
 import { createHash } from "node:crypto";
+import type { CarriedState } from "../../../client/cib/carried-state.ts";
 import { formatXml } from "../../../compat/xml.ts";
 import { childNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
@@ -8,11 +9,10 @@ import { configSection } from "../../../model/cib/sections.ts";
 import { containerBootId } from "../../../os/boot-id.ts";
 import { refused } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
-import type { CarriedState } from "../../../client/cib/carried-state.ts";
 import { clusterNodes } from "../convert/state.ts";
 import { type CarriedSecret, type Finding, isBlocking } from "../types.ts";
 import type { Snapshot } from "./journal.ts";
-import { type Manager } from "./managers.ts";
+import type { Manager } from "./managers.ts";
 
 /** The managers write these themselves, also in maintenance. */
 const BOOKKEEPING = /^(systole-|dc-version$|have-watchdog$|last-lrm-refresh$)/;
@@ -27,7 +27,9 @@ export function resourceIds(cib: Element): string[] {
 
 /** Sorted, so that all nodes agree on the first. */
 export function nodeNames(cib: Element): string[] {
-  return clusterNodes(cib).map(({ name }) => name).sort();
+  return clusterNodes(cib)
+    .map(({ name }) => name)
+    .sort();
 }
 
 export function digestOf(text: string): string {
@@ -39,7 +41,9 @@ function configurationDigest(cib: Element): string {
   const strip = (part: Element): Element => {
     const children = part.children.map(strip);
     const isKept = ({ name, attributes, children: inner }: Element) =>
-      name === "nvpair" ? !BOOKKEEPING.test(attributes["name"] ?? "") : name !== "cluster_property_set" || inner.length > 0;
+      name === "nvpair"
+        ? !BOOKKEEPING.test(attributes["name"] ?? "")
+        : name !== "cluster_property_set" || inner.length > 0;
     return withChildren(part, children.filter(isKept));
   };
   return digestOf(formatXml(strip(childNamed(cib, "configuration") ?? cib)));

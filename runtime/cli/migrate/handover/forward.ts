@@ -3,10 +3,10 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Change } from "../../../client/change/change.ts";
+import { carriedState } from "../../../client/cib/carried-state.ts";
 import { replaceConfiguration } from "../../../client/cib/document.ts";
 import { setSecret } from "../../../client/cluster/secrets.ts";
 import { setMaintenance as maintenanceChange, setTransientAttribute } from "../../../client/nodes/nodes.ts";
-import { carriedState } from "../../../client/cib/carried-state.ts";
 import { readPacemakerSecret } from "../../../client/pacemaker-secrets.ts";
 import type { Session } from "../../../client/session.ts";
 import { parseXml } from "../../../compat/xml.ts";
@@ -28,11 +28,26 @@ import { refreshSurvey, surveyedCib, surveyPacemaker } from "../source/survey.ts
 import { blocking, type Choices, type Conversion, type Finding } from "../types.ts";
 import { copyAgentState } from "./agent-state.ts";
 import { clusterKey, KEY_FILE } from "./cluster-key.ts";
-import { digestOf, isInMaintenance, nodeNames, refuseBlocking, requireFrozen, resourceIds, snapshotFor } from "./configuration.ts";
+import {
+  digestOf,
+  isInMaintenance,
+  nodeNames,
+  refuseBlocking,
+  requireFrozen,
+  resourceIds,
+  snapshotFor,
+} from "./configuration.ts";
 import type { Journal, Snapshot } from "./journal.ts";
 import type { Source, Target } from "./managers.ts";
 import { awaitCib, idleCib, liveCib, pacemaker, setMaintenance, storedCib } from "./pacemaker.ts";
-import { disableUnits, enableUnits, STACK_UNITS, stopCorosync, stopFindings, stopPacemaker } from "./pacemaker-stack.ts";
+import {
+  disableUnits,
+  enableUnits,
+  STACK_UNITS,
+  stopCorosync,
+  stopFindings,
+  stopPacemaker,
+} from "./pacemaker-stack.ts";
 import { HOLD_ID, hasHold, type LocalNode, NODE_FILE } from "./systole.ts";
 import { systoleObstacles } from "./systole-obstacles.ts";
 import { enabledAmong, until } from "./units.ts";
@@ -45,7 +60,10 @@ export async function checkForward(
   { node, words }: { readonly node: string | undefined; readonly words: readonly string[] },
 ): Promise<{ readonly journal: Journal; readonly report: CheckReport }> {
   if (existsSync(NODE_FILE))
-    throw refused("file-exists", `${NODE_FILE} exists: this machine belongs to a Systole cluster. Nothing was changed.`);
+    throw refused(
+      "file-exists",
+      `${NODE_FILE} exists: this machine belongs to a Systole cluster. Nothing was changed.`,
+    );
 
   const survey = await surveyPacemaker({ node });
   const conversion = await convertSurvey(survey, choices);
@@ -156,7 +174,9 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
     },
     obstacles: () => systoleObstacles(local),
     async leaveMaintenance() {
-      await local.use(async (session) => (await maintenanceChange(session, false).apply({ reason: "migration" })).settled());
+      await local.use(async (session) =>
+        (await maintenanceChange(session, false).apply({ reason: "migration" })).settled(),
+      );
     },
   };
 }
@@ -168,7 +188,10 @@ function cibOf({ cibXml = "<cib/>" }: Snapshot): Element {
 async function carryTickets(session: Session, { tickets }: Snapshot): Promise<void> {
   const edit = (cib: Element) => {
     const known = carriedState(cib).tickets.map(({ id }) => id);
-    return plan(ticketStateEdits(tickets.filter(({ id }) => !known.includes(id))), "Pacemaker's tickets are carried over.");
+    return plan(
+      ticketStateEdits(tickets.filter(({ id }) => !known.includes(id))),
+      "Pacemaker's tickets are carried over.",
+    );
   };
   await new Change(session, { edit }).apply();
 }
@@ -176,7 +199,8 @@ async function carryTickets(session: Session, { tickets }: Snapshot): Promise<vo
 async function load(session: Session, snapshot: Snapshot, wasInMaintenance: boolean): Promise<void> {
   for (const secret of snapshot.secrets) {
     const found = await readPacemakerSecret(secret);
-    if ("problem" in found) throw refused("migration-step", `The secret ${secret.name} cannot be carried over: ${found.problem}`);
+    if ("problem" in found)
+      throw refused("migration-step", `The secret ${secret.name} cannot be carried over: ${found.problem}`);
     await setSecret(session, secret.name, found.secret);
   }
 

@@ -13,7 +13,17 @@ import { surveySchema } from "../types.ts";
 /** Outside the state directories of both managers, which a handover replaces. */
 const JOURNAL_FILE = "/var/lib/systole-migration/journal.json";
 
-export const STEPS = ["checked", "started", "noted", "frozen", "stopped", "armed", "carried", "released", "loaded"] as const;
+export const STEPS = [
+  "checked",
+  "started",
+  "noted",
+  "frozen",
+  "stopped",
+  "armed",
+  "carried",
+  "released",
+  "loaded",
+] as const;
 export type Step = (typeof STEPS)[number];
 
 const snapshotSchema = Type.Object({

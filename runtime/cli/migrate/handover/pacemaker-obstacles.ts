@@ -15,7 +15,9 @@ export async function pacemakerObstacles(cib: Element): Promise<string[]> {
   const [input, graph] = [join(directory, "cib.xml"), join(directory, "graph.xml")];
   try {
     writeFileSync(input, formatXml(cib));
-    await runTool("crm_attribute", ["--type", "crm_config", "--name", "maintenance-mode", "--update", "false"], { env: { CIB_file: input } });
+    await runTool("crm_attribute", ["--type", "crm_config", "--name", "maintenance-mode", "--update", "false"], {
+      env: { CIB_file: input },
+    });
     await runTool("crm_simulate", ["--xml-file", input, "--save-graph", graph]);
     return plannedActions(parseXml(readFileSync(graph, "utf8")));
   } finally {
@@ -25,7 +27,9 @@ export async function pacemakerObstacles(cib: Element): Promise<string[]> {
 
 /** Of a transition graph, those that touch a service or a node. The start of a fence device, and unfencing, do not. */
 export function plannedActions(graph: Element): string[] {
-  const actions = childrenNamed(graph, "synapse").flatMap((synapse) => childNamed(synapse, "action_set")?.children ?? []);
+  const actions = childrenNamed(graph, "synapse").flatMap(
+    (synapse) => childNamed(synapse, "action_set")?.children ?? [],
+  );
   return actions.flatMap((action) => {
     const { operation, on_node: node } = action.attributes;
     const { id, class: kind } = childNamed(action, "primitive")?.attributes ?? {};

@@ -6,7 +6,16 @@ import { existsSync } from "node:fs";
 import { errorText } from "../../../os/errors.ts";
 import { processFacts } from "../../../os/processes/proc.ts";
 import { blocking, type Finding } from "../types.ts";
-import { commandError, enabledAmong, hasUnit, processesNamed, signalAll, systemctl, unitProperty, until } from "./units.ts";
+import {
+  commandError,
+  enabledAmong,
+  hasUnit,
+  processesNamed,
+  signalAll,
+  systemctl,
+  unitProperty,
+  until,
+} from "./units.ts";
 
 /** Pacemaker comes first: it must never start at boot without the others. */
 export const STACK_UNITS = ["pacemaker", "sbd", "corosync-qdevice", "corosync"] as const;
@@ -38,7 +47,9 @@ export function startFindings(needsSbd: boolean): Finding[] {
   const missing = ["corosync", "pacemakerd", ...(needsSbd ? ["sbd"] : [])].filter(
     (name) => !existsSync(`${DAEMON_DIRECTORY}/${name}`),
   );
-  return missing.map((name) => blocking("not-installed", `${DAEMON_DIRECTORY}/${name} is missing. Install it, but do not start it.`));
+  return missing.map((name) =>
+    blocking("not-installed", `${DAEMON_DIRECTORY}/${name} is missing. Install it, but do not start it.`),
+  );
 }
 
 export async function disableUnits(units: readonly string[]): Promise<void> {
@@ -55,7 +66,10 @@ export async function enableUnits(units: readonly string[]): Promise<void> {
  */
 export async function stopPacemaker(): Promise<void> {
   const watchers = processesNamed(SBD);
-  signalAll(watchers.filter((pid) => !watchers.includes(processFacts(pid)?.parent ?? 0)), "SIGTERM");
+  signalAll(
+    watchers.filter((pid) => !watchers.includes(processFacts(pid)?.parent ?? 0)),
+    "SIGTERM",
+  );
   await until("sbd has not stopped", () => !isRunning(SBD));
 
   const byUnit = await hasUnit("pacemaker");

@@ -1,13 +1,13 @@
 // Reads and changes the running Pacemaker, through its own commands.
 
 import { readFileSync } from "node:fs";
+import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { parseXml } from "../../../compat/xml.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
-import { runPacemakerTool } from "../source/pacemaker-tools.ts";
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
-import { clusterNodes } from "../convert/state.ts";
-import { isInMaintenance } from "./configuration.ts";
 import { SystoleError } from "../../../os/errors.ts";
+import { clusterNodes } from "../convert/state.ts";
+import { runPacemakerTool } from "../source/pacemaker-tools.ts";
+import { isInMaintenance } from "./configuration.ts";
 import { hasReached, type Step } from "./journal.ts";
 import { type Manager, POSITION_ATTRIBUTE } from "./managers.ts";
 import { isPacemakerRunning } from "./pacemaker-stack.ts";
@@ -63,7 +63,10 @@ export function storedCib(): Element | undefined {
 /** Until the snapshot, a handover reads Pacemaker, and meets the other nodes there. @throws SystoleError `pacemaker-unreachable` */
 export function requirePacemaker(done: Step): void {
   if (hasReached(done, "frozen") || isPacemakerRunning()) return;
-  throw new SystoleError("pacemaker-unreachable", "Pacemaker is not running on this node. Start it, and run this again.");
+  throw new SystoleError(
+    "pacemaker-unreachable",
+    "Pacemaker is not running on this node. Start it, and run this again.",
+  );
 }
 
 export function awaitCib(): Promise<Element> {
@@ -74,7 +77,8 @@ export function awaitCib(): Promise<Element> {
 export function idleCib(nodes: readonly string[]): Promise<Element> {
   return until(`Pacemaker has not become idle with ${nodes.join(", ")} online`, async () => {
     const cib = await liveCib();
-    if (cib === undefined || !nodes.every((node) => findNodeState(cib, node)?.attributes["join"] === "member")) return false;
+    if (cib === undefined || !nodes.every((node) => findNodeState(cib, node)?.attributes["join"] === "member"))
+      return false;
 
     const leader = clusterNodes(cib).find(({ id }) => id === cib.attributes["dc-uuid"]);
     const state = leader && (await answerOf("crmadmin", ["--status", leader.name]));

@@ -23,15 +23,25 @@ export class Peers {
   start(ssh: string, node: string, command: readonly string[], report: (text: string) => void): void {
     const remote = shellText([...command, "--yes", "--follow"]);
     // The other node's command ends when its input is closed, so it does not outlive this one.
-    const child = spawn("/bin/sh", ["-c", `exec ${ssh} "$@"`, "ssh", node, remote], { stdio: ["pipe", "ignore", "pipe"] });
-    const closed = new Promise<number | null>((resolve) => child.once("close", resolve).once("error", () => resolve(127)));
+    const child = spawn("/bin/sh", ["-c", `exec ${ssh} "$@"`, "ssh", node, remote], {
+      stdio: ["pipe", "ignore", "pipe"],
+    });
+    const closed = new Promise<number | null>((resolve) =>
+      child.once("close", resolve).once("error", () => resolve(127)),
+    );
     this.#children.push(child);
 
     const ending = Promise.all([closed, text(child.stderr)]).then(([code, output]) => {
       // In use: the operator has typed the command there, too.
       if (code === EXIT.ok || code === EXIT.inUse || code === null) return;
-      if (UNREACHABLE.has(code)) report(`${node} cannot be reached (${oneLine(output.trim(), MAX_REASON_CHARACTERS)}).`);
-      else this.failure ??= refused("migration-blocked", `The command has failed on ${node}.`, output.trimEnd().split("\n"));
+      if (UNREACHABLE.has(code))
+        report(`${node} cannot be reached (${oneLine(output.trim(), MAX_REASON_CHARACTERS)}).`);
+      else
+        this.failure ??= refused(
+          "migration-blocked",
+          `The command has failed on ${node}.`,
+          output.trimEnd().split("\n"),
+        );
     });
     this.#endings.push(ending);
   }

@@ -29,7 +29,9 @@ export async function systoleObstacles(node: LocalNode): Promise<string[]> {
   const touched = touchedServices(cib, withoutMaintenance(cib));
 
   for (let attempt = 1; ; attempt += 1) {
-    const { losses } = await node.use((session) => whatIfAssuming(session, (now) => settledCib(withoutMaintenance(now))));
+    const { losses } = await node.use((session) =>
+      whatIfAssuming(session, (now) => settledCib(withoutMaintenance(now))),
+    );
     const faults = losses.flatMap(faultsOf);
     if (faults.length === 0 || attempt === ATTEMPTS) return [...touched, ...new Set(faults)];
     await sleep(PAUSE_MS);
@@ -37,7 +39,9 @@ export async function systoleObstacles(node: LocalNode): Promise<string[]> {
 }
 
 function hasProbes(cib: Element): boolean {
-  return scheduleNow(cib).graph.synapses.some(({ action }) => action.kind === "resource" && action.operation === "monitor");
+  return scheduleNow(cib).graph.synapses.some(
+    ({ action }) => action.kind === "resource" && action.operation === "monitor",
+  );
 }
 
 function withoutMaintenance(cib: Element): Element {
@@ -52,7 +56,9 @@ export function touchedServices(before: Element, after: Element): string[] {
   const isDevice = (id: string) => places.get(baseId(id))?.element.attributes["class"] === "stonith";
   return scheduleChanged(before, after)
     .summary.filter(({ verb, subject, blocked }) => verb !== "Leave" && blocked !== true && !isDevice(subject))
-    .map(({ verb, subject, detail, reason = "" }) => `Planned: ${verb} ${subject} ${detail} ${reason}`.replace(/\s+/g, " ").trim());
+    .map(({ verb, subject, detail, reason = "" }) =>
+      `Planned: ${verb} ${subject} ${detail} ${reason}`.replace(/\s+/g, " ").trim(),
+    );
 }
 
 function faultsOf({ node, quorum, fencing, effects, doubts }: NodeLoss): string[] {

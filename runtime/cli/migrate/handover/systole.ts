@@ -75,7 +75,8 @@ export class LocalNode implements Manager {
 
   /** The CIB once all nodes are online, every resource is probed, and no action is pending. */
   async idleCib(): Promise<Element> {
-    const isProbed = ({ unprobedOn, members }: ResourceStatus): boolean => unprobedOn === undefined && members.every(isProbed);
+    const isProbed = ({ unprobedOn, members }: ResourceStatus): boolean =>
+      unprobedOn === undefined && members.every(isProbed);
     await until("Systole has not become idle with all nodes online", async () => {
       const status = await this.attempt(readStatus);
       if (status === undefined || !status.quorum.primary || status.transition !== undefined) return false;

@@ -25,7 +25,10 @@ export async function until<Value>(
 }
 
 export function commandError(command: string, output: string): Error {
-  return refused("migration-step", `${command} failed: ${oneLine(output.trim() || "it said nothing", MAX_REASON_CHARACTERS)}`);
+  return refused(
+    "migration-step",
+    `${command} failed: ${oneLine(output.trim() || "it said nothing", MAX_REASON_CHARACTERS)}`,
+  );
 }
 
 export function systemctl(...words: readonly string[]): Promise<string> {

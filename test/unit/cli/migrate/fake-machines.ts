@@ -107,16 +107,28 @@ export class FakeCluster {
       ...this.#manager(machine, "old"),
       isKeptInMaintenance: async () => this.isOldInMaintenance,
       freeze: async () => {
-        assert.ok(this.machines.every((one) => one.isInstalled), "the new manager has started everywhere");
+        assert.ok(
+          this.machines.every((one) => one.isInstalled),
+          "the new manager has started everywhere",
+        );
         assert.ok(machine.old.isRunning);
         machine.change(() => Object.assign(this, { isOldInMaintenance: true }));
-        return { bootId: `${machine.boot}`, digest: "", attributes: [{ name: "score", value: "1" }], tickets: [], secrets: [] };
+        return {
+          bootId: `${machine.boot}`,
+          digest: "",
+          attributes: [{ name: "score", value: "1" }],
+          tickets: [],
+          secrets: [],
+        };
       },
       confirmFrozen: async () => assert.ok(this.isOldInMaintenance, "a stop would stop the services"),
       disable: () => change(() => Object.assign(machine.old, { isEnabled: false })),
       stop: () =>
         change(() => {
-          assert.ok(this.machines.every(({ journal }) => journal.snapshot), "a node that leaves loses its attributes");
+          assert.ok(
+            this.machines.every(({ journal }) => journal.snapshot),
+            "a node that leaves loses its attributes",
+          );
           Object.assign(machine.old, { isRunning: false, position: undefined });
         }),
       release: () =>
@@ -144,7 +156,10 @@ export class FakeCluster {
         }),
       carry: ({ attributes }) =>
         change(() => {
-          assert.ok(this.machines.every((one) => one.isArmed), "a restart would lose the attributes");
+          assert.ok(
+            this.machines.every((one) => one.isArmed),
+            "a restart would lose the attributes",
+          );
           machine.carried = attributes.map(({ name }) => name);
         }),
       load: (_snapshot, wasInMaintenance) =>

@@ -74,7 +74,10 @@ test("a cluster that was in maintenance stays so", async () => {
   const cluster = new FakeCluster(NAMES);
   cluster.isOldInMaintenance = true;
 
-  assert.deepEqual(await runAll(cluster), NAMES.map(() => ({ state: "kept-in-maintenance" })));
+  assert.deepEqual(
+    await runAll(cluster),
+    NAMES.map(() => ({ state: "kept-in-maintenance" })),
+  );
   assert.equal(cluster.newState, "operator");
 });
 
@@ -82,7 +85,10 @@ test("an obstacle holds the cluster in maintenance, until the command runs again
   const cluster = new FakeCluster(NAMES);
   const obstacles = ["n1 cannot be fenced."];
   cluster.obstacles = obstacles;
-  assert.deepEqual(await runAll(cluster), NAMES.map(() => ({ state: "held", obstacles })));
+  assert.deepEqual(
+    await runAll(cluster),
+    NAMES.map(() => ({ state: "held", obstacles })),
+  );
   assert.equal(cluster.newState, "handover");
 
   cluster.obstacles = [];
@@ -96,10 +102,15 @@ test("an obstacle holds the cluster in maintenance, until the command runs again
 const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 
 function cibWith(properties: Record<string, string>, ticket = "") {
-  const pairs = Object.entries(properties).map(([name, value]) => `<nvpair id="${name}" name="${name}" value="${value}"/>`);
+  const pairs = Object.entries(properties).map(
+    ([name, value]) => `<nvpair id="${name}" name="${name}" value="${value}"/>`,
+  );
   const probe = (id: string, rc: number) =>
     `<lrm_rsc_op id="${id}_last_0" operation="monitor" call-id="1" rc-code="${rc}" op-status="0" interval="0" op-digest="${NO_PARAMETERS}" transition-key="1:1:7:x" transition-magic="0:${rc};1:1:7:x"/>`;
-  const [app, power] = [`id="app" class="ocf" provider="pacemaker" type="Dummy"`, `id="power" class="stonith" type="fence_ipmilan"`];
+  const [app, power] = [
+    `id="app" class="ocf" provider="pacemaker" type="Dummy"`,
+    `id="power" class="stonith" type="fence_ipmilan"`,
+  ];
   return parseXml(`<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1" dc-uuid="1"><configuration>
 <crm_config><cluster_property_set id="options">${pairs.join("")}</cluster_property_set></crm_config>
 <nodes><node id="1" uname="n1"/></nodes><resources><primitive ${app}/><primitive ${power}/></resources>
@@ -113,7 +124,8 @@ test("the old manager is not stopped after it has left maintenance, or after an 
   const frozen = { "maintenance-mode": "true" };
   const cib = cibWith(frozen);
   const snapshot = snapshotFor("n1", cib, { cib, attributes: [], tickets: [], secrets: [] });
-  const confirm = (properties: Record<string, string>) => requireFrozen({ name: "Pacemaker" }, cibWith(properties), snapshot);
+  const confirm = (properties: Record<string, string>) =>
+    requireFrozen({ name: "Pacemaker" }, cibWith(properties), snapshot);
 
   confirm({ ...frozen, "last-lrm-refresh": "1", "systole-voters": "1" });
   assert.throws(() => confirm({ "maintenance-mode": "false" }), { code: "migration-blocked" });
@@ -121,23 +133,42 @@ test("the old manager is not stopped after it has left maintenance, or after an 
 });
 
 test("the stop of a service is an obstacle in Systole's plan, and the start of a fence device is not", () => {
-  const touched = (ticket: string) => touchedServices(cibWith({ "maintenance-mode": "true" }, ticket), cibWith({}, ticket));
+  const touched = (ticket: string) =>
+    touchedServices(cibWith({ "maintenance-mode": "true" }, ticket), cibWith({}, ticket));
 
   assert.deepEqual(touched(`<ticket_state id="shop" granted="true"/>`), []);
   assert.match(touched("").join("\n"), /^Planned: Stop app [^\n]*$/);
 });
 
 test("the same holds for Pacemaker's plan", () => {
-  const operation = (name: string, id: string, kind: string) => `<rsc_op operation="${name}" on_node="n1"><primitive id="${id}" class="${kind}"/></rsc_op>`;
-  const fence = (action: string) => `<crm_event operation="stonith" on_node="n2"><attributes CRM_meta_stonith_action="${action}"/></crm_event>`;
-  const actions = [operation("monitor", "db", "ocf"), operation("start", "power", "stonith"), fence("on"), operation("demote", "db", "ocf"), fence("off")];
+  const operation = (name: string, id: string, kind: string) =>
+    `<rsc_op operation="${name}" on_node="n1"><primitive id="${id}" class="${kind}"/></rsc_op>`;
+  const fence = (action: string) =>
+    `<crm_event operation="stonith" on_node="n2"><attributes CRM_meta_stonith_action="${action}"/></crm_event>`;
+  const actions = [
+    operation("monitor", "db", "ocf"),
+    operation("start", "power", "stonith"),
+    fence("on"),
+    operation("demote", "db", "ocf"),
+    fence("off"),
+  ];
   const graph = `<transition_graph>${actions.map((action) => `<synapse><action_set>${action}</action_set></synapse>`).join("")}</transition_graph>`;
 
   assert.deepEqual(plannedActions(parseXml(graph)), ["Planned: demote db on n1", "Planned: fence n2"]);
 });
 
 test("the other nodes get the same choices, without this node's name", () => {
-  const shared = ["--unfenced", "--stateless", "a,b", "--stateless", "c", "--address", "n2=192.0.2.2,192.0.2.3", "--set", "log.file=/a b"];
+  const shared = [
+    "--unfenced",
+    "--stateless",
+    "a,b",
+    "--stateless",
+    "c",
+    "--address",
+    "n2=192.0.2.2,192.0.2.3",
+    "--set",
+    "log.file=/a b",
+  ];
 
   assert.deepEqual(flagsOf(wordsOf(flagsOf([...shared, "--node", "n1"]))), flagsOf(shared));
 });
