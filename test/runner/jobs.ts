@@ -37,6 +37,9 @@ const REAL_DISK = ["process/os/atomic-file.test.ts"];
 
 /** They start first, so that none runs alone at the end, and have the long timeout. */
 const LONG = [
+  "interop/migration/database.test.ts",
+  "interop/migration/web-stack.test.ts",
+  "interop/migration/unfenced-pair.test.ts",
   "interop/package.test.ts",
   "interop/export-failover.test.ts",
   "process/docs.test.ts",

@@ -27,6 +27,9 @@ export const WATCHDOG_SECONDS = 10;
 /** A node of a busy machine may be silent for seconds. */
 const TOKEN_MS = 6_000;
 
+/** A migration waits for several starts and elections. */
+const COMMAND_TIMEOUT_MS = 600_000;
+
 export interface SiteOptions {
   readonly nodes: number;
   /** Real sbd feeds a simulated watchdog. */
@@ -88,7 +91,7 @@ export class Site {
 
   attempt(place: string, script: string): Promise<CommandResult> {
     const env = { PATH: "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NO_COLOR: "1" };
-    return attempt([...this.enter(place), "bash", "-euo", "pipefail", "-c", script], { env });
+    return attempt([...this.enter(place), "bash", "-euo", "pipefail", "-c", script], { env, timeout: COMMAND_TIMEOUT_MS });
   }
 
   async sh(place: string, script: string): Promise<string> {

@@ -9,12 +9,14 @@ import { PACEMAKER, Site } from "./site.ts";
 const skip = requires(...PACEMAKER, { nginx: "nginx-light" });
 
 const MIGRATE = "systole migrate --unfenced --stateless vip,web --yes --no-ssh";
-const CONSTRAINTS = `<rsc_location id="prefers-n1" rsc="site" node="n1" score="50"/><rsc_ticket id="needs-ticket" rsc="site" ticket="shop"/>`;
+/** The site is on n1 only because of a transient attribute. */
+const CONSTRAINTS = `<rsc_location id="prefers-n2" rsc="site" node="n2" score="50"/>
+<rsc_location id="by-weight" rsc="site"><rule id="weighted" score-attribute="weight"><expression id="has-weight" attribute="weight" operation="defined"/></rule></rsc_location>`;
 
 test("an unfenced pair is migrated under a client, and then fails over", { skip }, async (t) => {
   const site = await Site.start(t, { nodes: 2, isPlain: true, setUp: WEB_SET_UP });
+  await site.sh("n1", "attrd_updater --name weight --update 100");
   await site.configure({ "stonith-enabled": "false", "no-quorum-policy": "ignore" }, WEB_STACK, CONSTRAINTS);
-  await site.sh("n1", "crm_ticket --ticket shop --grant --force");
   await site.until("n1", "crm_mon -1", /web\s.*Started n1/);
   const client = webClient(t, site);
 
@@ -48,6 +50,7 @@ test("an unfenced pair is migrated under a client, and then fails over", { skip 
   });
 
   await t.test("after a power cut, the other node serves", async () => {
+    await site.everywhere("! pidof pacemakerd corosync");
     await site.powerOff("n1");
 
     assert.match((await client.served()).answer, /^n2 /);
