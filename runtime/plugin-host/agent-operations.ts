@@ -3,5 +3,6 @@
 export { AgentCalls } from "./calls/agents.ts";
 export type { AgentSource } from "./calls/plugin-agents.ts";
 export { openDaemons } from "./capabilities/daemons.ts";
+export { instanceFileName } from "./capabilities/instance-file.ts";
 export { openStateStore } from "./capabilities/state.ts";
 export { runOperation } from "./standalone-operation.ts";

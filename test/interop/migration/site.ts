@@ -91,7 +91,10 @@ export class Site {
 
   attempt(place: string, script: string): Promise<CommandResult> {
     const env = { PATH: "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NO_COLOR: "1" };
-    return attempt([...this.enter(place), "bash", "-euo", "pipefail", "-c", script], { env, timeout: COMMAND_TIMEOUT_MS });
+    return attempt([...this.enter(place), "bash", "-euo", "pipefail", "-c", script], {
+      env,
+      timeout: COMMAND_TIMEOUT_MS,
+    });
   }
 
   async sh(place: string, script: string): Promise<string> {
@@ -268,7 +271,7 @@ function fenceAgent(directory: string): string {
   const parameters = ["action", "port", "password"].map(
     (name) => `<parameter name="${name}"><content type="string"/></parameter>`,
   );
-  const actions = ["on", "off", "status", "monitor", "metadata"].map((name) => `<action name="${name}"/>`);
+  const actions = ["on", "off", "reboot", "status", "monitor", "metadata"].map((name) => `<action name="${name}"/>`);
   return `#!/bin/bash
 action=\${2:-} port= password=
 [[ -n $action ]] || while IFS='=' read -r name value || [[ -n $name ]]; do

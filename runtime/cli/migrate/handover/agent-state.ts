@@ -5,8 +5,7 @@ import { join } from "node:path";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { KINDS } from "../../../model/plugin-kinds.ts";
-import { instanceFileName } from "../../../plugin-host/capabilities/instance-file.ts";
-import { openStateStore } from "../../../plugin-host/capabilities/state.ts";
+import { instanceFileName, openStateStore } from "../../../plugin-host/agent-operations.ts";
 import { configuredPrimitives } from "../source/primitives.ts";
 import { PACEMAKER_DIRECTORY } from "./pacemaker.ts";
 

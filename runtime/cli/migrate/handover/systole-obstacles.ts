@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";
+import { readStatus } from "../../../client/read-status.ts";
 import type { NodeLoss } from "../../../client/what-if/types.ts";
 import { whatIfAssuming } from "../../../client/what-if/what-if.ts";
 import { applyEdits } from "../../../kernel/cib/edits.ts";
@@ -10,7 +11,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { maintenanceEdits } from "../../../model/edits/cluster.ts";
 import { resourcePlaces } from "../../../model/edits/plan.ts";
 import { orThrow, refused } from "../../../os/errors.ts";
-import type { LocalNode } from "./systole.ts";
+import { isIdle, type LocalNode } from "./systole.ts";
 import { until } from "./units.ts";
 
 /** A watchdog is armed, and an arbiter asked, a moment after the configuration arrives. */
@@ -22,10 +23,15 @@ const FAULTS: ReadonlySet<string> = new Set(["not-fenced", "no-quorum", "preflig
 const UNVERIFIED: ReadonlySet<string> = new Set(["device-unread", "arbiter-unasked"]);
 
 export async function systoleObstacles(node: LocalNode): Promise<string[]> {
-  const cib = await until("The probes have not finished", async () => {
-    const idle = await node.idleCib();
-    return !hasProbes(idle) && idle;
+  const { cib, failure } = await until("Systole has not probed the services on all nodes", async () => {
+    const status = await node.use(readStatus);
+    const now = await node.cib();
+    // The probes wait for an unfencing, which is retried for ever.
+    const failure = status.fencingHistory.slice(-1).find(({ state }) => state === "failed");
+    return (failure !== undefined || (isIdle(status) && !hasProbes(now))) && { cib: now, failure };
   });
+  if (failure !== undefined) return [`"${failure.action}" has failed for ${failure.target}: ${failure.text ?? ""}`];
+
   const touched = touchedServices(cib, withoutMaintenance(cib));
 
   for (let attempt = 1; ; attempt += 1) {

@@ -8,7 +8,7 @@ import { setTransientAttribute } from "../../../client/nodes/nodes.ts";
 import { readStatus } from "../../../client/read-status.ts";
 import { createSession, queryCib, type Session } from "../../../client/session.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
-import type { ResourceStatus } from "../../../model/status/schema.ts";
+import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { loadConfig, type NodeConfig } from "../../../node/config/config.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
@@ -22,6 +22,16 @@ export const HOLD_ID = "maintenance-of-migration";
 
 export function hasHold(part: Element): boolean {
   return part.attributes["id"] === HOLD_ID || part.children.some(hasHold);
+}
+
+function isProbed({ unprobedOn, members }: ResourceStatus): boolean {
+  return unprobedOn === undefined && members.every(isProbed);
+}
+
+/** All nodes are online, every resource is probed, and no action is pending. */
+export function isIdle({ quorum, transition, nodes, resources }: ClusterStatus): boolean {
+  const isComplete = quorum.primary && nodes.every(({ state }) => state === "online");
+  return isComplete && transition === undefined && resources.every(isProbed);
 }
 
 export class LocalNode implements Manager {
@@ -73,15 +83,10 @@ export class LocalNode implements Manager {
     return this.use(async (session) => (await queryCib(session)).cib);
   }
 
-  /** The CIB once all nodes are online, every resource is probed, and no action is pending. */
   async idleCib(): Promise<Element> {
-    const isProbed = ({ unprobedOn, members }: ResourceStatus): boolean =>
-      unprobedOn === undefined && members.every(isProbed);
-    await until("Systole has not become idle with all nodes online", async () => {
-      const status = await this.attempt(readStatus);
-      if (status === undefined || !status.quorum.primary || status.transition !== undefined) return false;
-      return status.nodes.every(({ state }) => state === "online") && status.resources.every(isProbed);
-    });
+    await until("Systole has not become idle with all nodes online", () =>
+      this.attempt(async (session) => isIdle(await readStatus(session))),
+    );
     return this.cib();
   }
 
