@@ -27,6 +27,8 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/cli/migrate/convert/secrets.ts": "rewrites every reference, in effect or not",
   "runtime/cli/migrate/convert/watchdog.ts": "replaces all parameter sets of a device",
   "runtime/cli/migrate/convert/back.ts": "removes every pair that only Systole reads",
+  "runtime/cli/migrate/handover/configuration.ts": "notices the change of any pair, in effect or not",
+  "runtime/cli/migrate/handover/forward.ts": "renames the pair that the conversion has set",
 };
 
 const PAIR_ELEMENTS: readonly unknown[] = ["nvpair", "instance_attributes", "meta_attributes", "cluster_property_set"];

@@ -26,9 +26,11 @@ export async function systoleObstacles(node: LocalNode): Promise<string[]> {
   const { cib, failure } = await until("Systole has not probed the services on all nodes", async () => {
     const status = await node.use(readStatus);
     const now = await node.cib();
+    if (isIdle(status) && !hasProbes(now)) return { cib: now, failure: undefined };
+
     // The probes wait for an unfencing, which is retried for ever.
     const failure = status.fencingHistory.slice(-1).find(({ state }) => state === "failed");
-    return (failure !== undefined || (isIdle(status) && !hasProbes(now))) && { cib: now, failure };
+    return failure !== undefined && { cib: now, failure };
   });
   if (failure !== undefined) return [`"${failure.action}" has failed for ${failure.target}: ${failure.text ?? ""}`];
 
