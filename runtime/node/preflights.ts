@@ -1,5 +1,6 @@
 // Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/preflight.md.
 
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
@@ -362,7 +363,7 @@ export class Preflights {
     if (!host.stopping && text !== (sent === undefined ? committed : sent)) host.attribute(PREFLIGHT_ATTRIBUTE, text);
 
     // Without quorum nothing is committed, so there is nothing to wait for.
-    const isSettled = host.stopping || host.standing?.primary !== true || (isIdle && !isOutdated && text === committed);
+    const isSettled = host.stopping || !runsServices(host.standing) || (isIdle && !isOutdated && text === committed);
     if (isSettled) for (const end of this.#waiters) end();
   }
 }

@@ -60,7 +60,7 @@ async function rulesOfOlderNode(
 
   const text = checked.problems.find(({ code }) => code === "two-nodes")?.text;
   const [twoNode, autoTieBreaker] = [text === undefined, text === noFailoverText(true)];
-  if (!twoNode && !autoTieBreaker && text !== noFailoverText(false)) return undefined;
+  if (!twoNode && !autoTieBreaker && text?.startsWith(noFailoverText(false)) !== true) return undefined;
   return { neededVotes: twoNode ? 1 : 2, twoNode, waitForAll: twoNode, autoTieBreaker };
 }
 
