@@ -1,10 +1,10 @@
 // Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/preflight.md.
 
-import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
