@@ -231,6 +231,21 @@ export interface Agents {
     /** The program: its name in PATH or its absolute path. Default: redis-server */
     readonly program?: string;
   };
+  /** Publishes the result of a command as a node attribute */
+  readonly "script-check": {
+    /** Command for `sh -c`. Exit code 0 is a success */
+    readonly command: string;
+    /** Name of the node attribute, which is 1 while the check succeeds and 0 while it fails */
+    readonly attribute: string;
+    /** User to run as; by default the node's, usually root */
+    readonly user?: string;
+    /** A command that takes longer is killed, and has failed. Default: 10s */
+    readonly timeout?: Duration;
+    /** Consecutive successes that end a failure. Default: 1 */
+    readonly rise?: Numeric;
+    /** Consecutive failures after which the check fails. Default: 1 */
+    readonly fall?: Numeric;
+  };
   /** A sleeping process as a dummy promotable service */
   readonly stateful: {
     /** Promotion score of an unpromoted instance. Default: 5 */
