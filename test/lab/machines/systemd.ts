@@ -31,7 +31,8 @@ const OUTSIDE = `${MOUNT_CGROUPS} && echo $$ > "/sys/fs/cgroup/$0/cgroup.procs" 
 
 /**
  * Mounts private copies of the files that systemd would change; with "layers", all changes to programs, /etc and /var
- * are private. Then starts systemd, which may neither set the clock nor reboot the host.
+ * are private. With a host name, it has a boot id and enabled units of its own. Then starts systemd, which
+ * may neither set the clock nor reboot the host.
  */
 const INSIDE = `set -e
 home="$0"
@@ -56,6 +57,9 @@ else
   mount --bind /etc /etc
   mount -o remount,ro,bind /etc
 fi
+[ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger
+mount --bind /proc/sys /proc/sys
+mount -o remount,ro,bind /proc/sys
 units="/run/systemd/system:$home/units"
 if [ -n "$2" ]; then
   hostname "$2"
@@ -67,9 +71,6 @@ if [ -n "$2" ]; then
   chmod 1777 /dev/shm
   ln -s /proc/self/fd /dev/fd
 fi
-[ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger
-mount --rbind /proc/sys /proc/sys
-mount -o remount,ro,bind /proc/sys
 export container=systole-test SYSTEMD_UNIT_PATH="$units"
 export SYSTEMD_GENERATOR_PATH="$home/none" SYSTEMD_ENVIRONMENT_GENERATOR_PATH="$home/none"
 exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio ${INIT} --system --unit=multi-user.target --log-target=console`;

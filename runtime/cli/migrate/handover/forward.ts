@@ -8,10 +8,12 @@ import { replaceConfiguration } from "../../../client/cib/document.ts";
 import { setSecret } from "../../../client/cluster/secrets.ts";
 import { setMaintenance as maintenanceChange, setTransientAttribute } from "../../../client/nodes/nodes.ts";
 import { readPacemakerSecret } from "../../../client/pacemaker-secrets.ts";
+import { readStatus } from "../../../client/read-status.ts";
 import type { Session } from "../../../client/session.ts";
 import { parseXml } from "../../../compat/xml.ts";
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { mapChildren } from "../../../model/cib/sections.ts";
+import { propertyEdits } from "../../../model/edits/cluster.ts";
 import { plan } from "../../../model/edits/plan.ts";
 import { parseConfig } from "../../../node/config/config.ts";
 import { keyFingerprint } from "../../../node/config/key.ts";
@@ -138,7 +140,10 @@ export function pacemakerSource({ survey, node, nodes }: Journal, choices: Choic
 export function systoleTarget(local: LocalNode, { survey, node }: Journal, choices: Choices): Target {
   return {
     name: local.name,
-    publish: (position) => local.publish(position),
+    async publish(position) {
+      await local.attempt(disableIdleFencing);
+      await local.publish(position);
+    },
     positions: () => local.positions(),
     withdraw: () => local.publish(undefined),
     async install() {
@@ -161,7 +166,10 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
         await carryTickets(session, snapshot);
       });
     },
-    load: (snapshot, wasInMaintenance) => local.use((session) => load(session, snapshot, wasInMaintenance)),
+    async load(snapshot, wasInMaintenance) {
+      await local.idleCib();
+      await local.use((session) => load(session, snapshot, wasInMaintenance));
+    },
     async hasLoaded(snapshot) {
       const running = await local.attempt(() => local.cib());
       const wanted = resourceIds(cibOf(snapshot));
@@ -183,6 +191,16 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
 
 function cibOf({ cibXml = "<cib/>" }: Snapshot): Element {
   return parseXml(cibXml);
+}
+
+/** Without resources there is nothing to protect, and no device. A node that reboots would wait for its fence for ever. */
+async function disableIdleFencing(session: Session): Promise<void> {
+  const { quorum, fencing } = await readStatus(session);
+  if (!quorum.primary || !fencing.enabled) return;
+
+  const edit = (cib: Element) =>
+    resourceIds(cib).length === 0 ? propertyEdits(cib, "stonith-enabled", "false") : plan([], "");
+  await new Change(session, { edit }).apply({ reason: "migration" });
 }
 
 async function carryTickets(session: Session, { tickets }: Snapshot): Promise<void> {
