@@ -55,14 +55,15 @@ function after(previous: Element, edits: readonly CibEdit[], { id = "id", why = 
 
 describe("a configuration that replaces the running one", () => {
   for (const kind of SAFETY_STATE) {
-    it(`does not change ${kind.name}, bring it back or remove it`, () => {
+    const title = kind.mayBeSet ? `sets ${kind.name}, but does not` : `does not change ${kind.name}, bring it back or`;
+    it(`${title} remove it`, () => {
       const name = kind.name.endsWith("-") ? `${kind.name}fence-device-pdu` : kind.name;
       const having = (value: string) =>
         kind.of === "node" ? cibOf("", pair(name, value)) : cibOf(pair(name, value), "");
       const [none, old, now] = [cibOf("", ""), having("old"), having("new")];
       assert.equal(records(now).length, 1);
-      assert.deepEqual(after(now, replaceWith(old)), records(now));
-      assert.deepEqual(after(none, replaceWith(old)), []);
+      assert.deepEqual(after(now, replaceWith(old)), records(kind.mayBeSet ? old : now));
+      assert.deepEqual(after(none, replaceWith(old)), kind.mayBeSet ? records(old) : []);
       const bare = parseXml("<cib><configuration/></cib>");
       for (const file of [none, bare])
         assert.deepEqual(after(now, replaceWith(file)), kind.mayVanish ? [] : records(now));
