@@ -144,6 +144,23 @@ test("after a clean stop the other node changes the configuration, and no lone n
   assert.deepEqual(discarders(), ["n1"]);
 });
 
+test("a node that has started alone needs a recovery as well as a confirmation, and says so", async () => {
+  const { node, settle, write } = await running(0, 2);
+  for (const id of [1, 2]) node(id).switchPower("off", "test");
+  node(1).switchPower("on", "test");
+  await settle();
+  assert.doesNotMatch(node(1).life?.standing?.reason ?? "", /cib recover/);
+
+  node(1).life?.input({ type: "request", request: { id: "off", request: "fence-confirm", node: "n2", who: "test" } });
+  await settle();
+  assert.equal(await write(1, 1), "no-quorum");
+  assert.match(node(1).life?.standing?.reason ?? "", /systole cib recover --accept-loss/);
+
+  node(1).life?.input({ type: "start-override" });
+  await settle();
+  assert.equal(await write(1, 2), "done");
+});
+
 test("a lone node cannot vote itself into a primary view", async () => {
   const { world, node, seen, settle } = await running(0, 2);
   node(2).switchPower("off", "test");

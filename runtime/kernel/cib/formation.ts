@@ -15,12 +15,12 @@ import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
+import { discardedBy, formatDiscarded } from "./discarded.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
 import { withNodeList, withoutNodeList } from "./node-list.ts";
 import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
 import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./selection.ts";
-import { discardedBy, formatDiscarded } from "./tentative.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
@@ -292,12 +292,12 @@ export class Formation {
     for (const work of accepted.work) {
       if (work.record.record !== "whole") log.enqueue(work);
       else {
-        this.#reportDiscarded(work.record.snapshot);
         const promise = { promisedPrimary: primaryNumber, promisedMembers: incarnationsOf(view.members) };
         const { position: taken } = work.record.snapshot;
         const wholePrimary = Math.max(taken.wholePrimary ?? 0, log.position.wholePrimary ?? 0);
         const position = { ...taken, ...promise, wholePrimary, intact: true, empty: false };
         const record = { record: "whole", snapshot: { ...work.record.snapshot, position } } as const;
+        this.#reportDiscarded(record.snapshot);
         log.enqueue({ record, after: accepted.log.document });
       }
     }
@@ -307,7 +307,7 @@ export class Formation {
 
   #reportDiscarded(replacement: LogSnapshot): void {
     const { log, quorum, outlet } = this.#deps;
-    const discarded = quorum(log.document).unfenced === true ? discardedBy(replacement, log) : undefined;
+    const discarded = discardedBy(replacement, log, quorum(log.document).unfenced === true);
     if (discarded !== undefined)
       outlet.emit({ type: "note", code: "changes-discarded", text: formatDiscarded(discarded) });
   }

@@ -6,6 +6,7 @@ import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
+import { numberAfterRecovery } from "../quorum/era.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
@@ -140,7 +141,7 @@ export class Offering {
 
   #offerToAll(candidate: Candidate): void {
     const document = candidate.log.document;
-    const offered = this.#assignNumber(this.#evaluateQuorum(candidate));
+    const offered = this.#assignNumber(this.#evaluateQuorum(candidate), candidate);
     const version = { ...versionOf(document), numUpdates: nextNumUpdates(document, this.#states) };
     for (const member of this.#deps.view.members) {
       const state = this.#states.get(member.id);
@@ -167,9 +168,23 @@ export class Offering {
     return highest + 1;
   }
 
-  #assignNumber(verdict: QuorumVerdict): number {
+  /** A view that is primary only by the operator's override begins an era. */
+  #numberWithoutVote({ log }: Candidate): number {
+    const { carried, quorum, view, self } = this.#deps;
+    const next = this.#nextNumber();
+    if (!carried.startOverride) return next;
+
+    const config = quorum(log.document);
+    const unaided = { fenced: carried.fenced, startOverride: false, arbiter: this.#arbitration.vote };
+    if (evaluateStates(config, view, this.#states, unaided).primary) return next;
+
+    const others = config.nodes.filter(({ id }) => id !== self);
+    return numberAfterRecovery(next, { rank: others.filter(({ id }) => id < self).length, nodes: others.length + 1 });
+  }
+
+  #assignNumber(verdict: QuorumVerdict, candidate: Candidate): number {
     const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
-    const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber()) : 0;
+    const primaryNumber = verdict.primary ? (voted ?? this.#numberWithoutVote(candidate)) : 0;
     this.#offered = { primaryNumber, synced: new Set(), adopted: new Set() };
     return primaryNumber;
   }
@@ -233,7 +248,7 @@ export class Offering {
     const verdict = this.#evaluateQuorum(candidate);
     if (verdict.arbiter === "wanted") this.#requestVote(candidate);
     if (!verdict.primary) return;
-    broadcast(this.#deps, this.#offer(this.#assignNumber(verdict), versionOf(head)));
+    broadcast(this.#deps, this.#offer(this.#assignNumber(verdict, candidate), versionOf(head)));
   }
 
   /** A member has durably promised this number (0: nothing to promise). */

@@ -10,6 +10,7 @@
 
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
+import { numberAfterRecovery } from "./era.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
 
 const MAX_REGISTER_CHARACTERS = 65_536;
@@ -61,7 +62,7 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   const isOld = half.adopted < held.base && !isBugInjected(half, "register-base-ignored");
   if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
   if (isBugInjected(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
-  if (half.override) return { granted: true, base: half.adopted, above: held.number };
+  if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
   const reason =
     `The arbiter has given its vote to another half since: node ${held.members.join(", node ")} went on in primary view ${held.number}, of which ` +
     `nothing is known here, and what was acknowledged there would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`;

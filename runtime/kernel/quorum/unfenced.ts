@@ -3,6 +3,7 @@
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";
 import { effectiveQuorum } from "./effective.ts";
+import { recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
 import { evaluateQuorum } from "./votes.ts";
 
@@ -27,19 +28,26 @@ export function evaluateView(
   // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.
   const asPair = { ...config, twoNode: true, waitForAll: true };
   const verdict = evaluateQuorum(effectiveQuorum(asPair, view).twoNode ? asPair : config, view, states, vote);
-  return verdict.primary ? verdict : withoutMajority(verdict, config, view);
+  if (verdict.primary) return verdict;
+
+  const areOff = recoveryOf(effectiveQuorum(config, view), view, states)?.unconfirmed.length === 0;
+  return withoutMajority(verdict, config, view, areOff);
 }
 
-function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: View): QuorumVerdict {
+/** `areOff`: all absent voters are confirmed off. */
+function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: View, areOff: boolean): QuorumVerdict {
   const present = nodes.filter(({ id }) => view.members.some((member) => member.id === id));
   // Such nodes have not been admitted yet, or have been removed.
   if (present.every(({ votes, isRemoved }) => votes === 0 || isRemoved === true)) return verdict;
 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
   const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
+  const risk = areOff
+    ? `A node that is confirmed off may still have newer changes: start it, or give them up with "${START_OVERRIDE_COMMAND}".`
+    : "A node that is only cut off runs them too.";
   const reason =
     absent.length === 0
       ? `Unfenced mode: services run, but the configuration cannot be changed. ${verdict.reason}`
-      : `Unfenced mode: services run here without ${absent.join(", ")}. A node that is only cut off runs them too. Meanwhile the configuration ${change}.`;
+      : `Unfenced mode: services run here without ${absent.join(", ")}. ${risk} Meanwhile the configuration ${change}.`;
   return { ...verdict, quorate: true, unfenced: true, reason, advisesRecovery: false };
 }

@@ -4,8 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
+import { DISCARDED_PREFIX } from "../../kernel/cib/discarded.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { DISCARDED_PREFIX } from "../../kernel/cib/tentative.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { runCommand } from "../../os/programs/run.ts";
@@ -61,7 +61,7 @@ async function checkDiscarded(directory: string): Promise<readonly Finding[]> {
   const names = (await readdir(directory)).filter((name) => name.startsWith(DISCARDED_PREFIX)).sort();
   return names.map((name) => ({
     topic: "cluster",
-    text: `Changes that were made here with --accept-loss have been discarded. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
+    text: `Changes that this node had have been discarded, after a command with --accept-loss. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
     command: `systole cib apply ${join(directory, name)} --plan`,
   }));
 }

@@ -7,9 +7,9 @@
 
 import { formatXml } from "../../compat/xml.ts";
 import { assert } from "../../kernel/assert.ts";
+import { discardedBy } from "../../kernel/cib/discarded.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
-import { discardedBy } from "../../kernel/cib/tentative.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
@@ -184,7 +184,7 @@ class DirectoryStore implements Store {
   /** Durable before the replacement is. Only the operator deletes the file. */
   async #keepDiscarded(replacement: LogSnapshot): Promise<void> {
     const { document } = this.#log;
-    const name = isUnfenced(document) ? discardedBy(replacement, this.#log)?.file : undefined;
+    const name = discardedBy(replacement, this.#log, isUnfenced(document))?.file;
     if (name === undefined) return;
 
     const file = await this.#files.open(this.#path(name), true);

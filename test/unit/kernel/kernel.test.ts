@@ -69,7 +69,7 @@ test("the operator's override starts a cluster from the available state, in the 
   cluster.input(2, { type: "start-override" });
   cluster.run(20);
   assert.equal(cluster.node(1).kernel.standing?.primary, true);
-  assert.equal(cluster.node(2).kernel.standing?.primaryNumber, 1);
+  assert.equal(cluster.node(2).kernel.standing?.primaryNumber, 300_000);
   cluster.ask(1, { id: "a", edits: [property("x")] });
   cluster.run(10);
   assert.deepEqual(answersOf(cluster, 1, "a"), ["done"]);

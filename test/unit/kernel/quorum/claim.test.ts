@@ -132,7 +132,7 @@ describe("a claim", () => {
     assert.equal(claim.state.state, "refused");
     claim.force();
     answer(read({ ...FREE, number: 9, members: [2], base: 4 }), 20);
-    assert.equal(written(last()).number, 10, "above what the others have");
+    assert.equal(written(last()).number, 200_001, "above what the others have");
   });
 });
 

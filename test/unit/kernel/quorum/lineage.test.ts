@@ -44,7 +44,7 @@ describe("the arbiter's register", () => {
   });
 
   it("yields to the operator, with a number above any that others may have", () => {
-    assert.deepEqual(evaluateLineage(HELD, half({ override: true })), { granted: true, base: 6, above: 7 });
+    assert.deepEqual(evaluateLineage(HELD, half({ override: true })), { granted: true, base: 6, above: 200_000 });
   });
 
   it("cannot be claimed, even by the operator, if it is not the one that the cluster agreed on", () => {

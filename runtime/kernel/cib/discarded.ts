@@ -1,0 +1,53 @@
+// Changes that were acknowledged and are lost all the same, because an operator has accepted that: tentative ones, and those that a recovery has left out.
+
+import type { LogSnapshot, PastChange } from "../messages.ts";
+import { eraOf } from "../quorum/era.ts";
+import { type LogState, RECENT_REQUESTS } from "./log.ts";
+import { endsTentatively } from "./tentative.ts";
+
+export interface Discarded {
+  readonly cause: "tentative" | "recovery";
+  /** Oldest first, as far as the history goes back. */
+  readonly changes: readonly PastChange[];
+  /** The file in which the store keeps the whole document. */
+  readonly file: string;
+}
+
+export const DISCARDED_PREFIX = "discarded-";
+
+/** What is lost if `replacement`, with the promise of the view that adopts it, replaces the log. Without a cause, a lost tail was never acknowledged. */
+export function discardedBy(replacement: LogSnapshot, log: LogState, isUnfenced: boolean): Discarded | undefined {
+  const isTentative = isUnfenced && endsTentatively(log.position);
+  const missedRecovery = eraOf(replacement.position.promisedPrimary) > eraOf(log.position.adoptedPrimary);
+  if (!isTentative && !missedRecovery) return undefined;
+
+  const { recentRequests } = replacement;
+  const kept = new Set(recentRequests.map(({ id }) => id));
+  const requests = [...log.recent];
+  const lost = requests.slice(requests.findLastIndex(([id]) => kept.has(id)) + 1);
+  // A node that is far behind has requests that the others have applied and forgotten.
+  const hasForgotten = !isTentative && recentRequests.length >= RECENT_REQUESTS;
+  const oldestKnown = hasForgotten ? (recentRequests[0]?.version.epoch ?? 0) : 0;
+  const first = lost.find(([, { epoch }]) => epoch >= oldestKnown);
+  if (first === undefined) return undefined;
+
+  const changes = log.history.filter(({ version }) => version.epoch >= first[1].epoch);
+  const file = `${DISCARDED_PREFIX}${log.position.index}-${changes.at(-1)?.epochMs ?? 0}.xml`;
+  return { cause: isTentative ? "tentative" : "recovery", changes, file };
+}
+
+const MAX_NAMED = 5;
+
+const CAUSES: Readonly<Record<Discarded["cause"], string>> = {
+  tentative: "The configuration of another node replaces the one that this node changed alone.",
+  recovery: "The cluster was recovered without this node, and its configuration replaces the one here.",
+};
+
+export function formatDiscarded({ cause, changes, file }: Discarded): string {
+  const named = changes.slice(-MAX_NAMED).map(({ who, why }) => `${who}: ${why}`);
+  const earlier = changes.length > MAX_NAMED ? `, and ${changes.length - MAX_NAMED} earlier ones` : "";
+  return (
+    `${CAUSES[cause]} These changes are discarded: ${named.join("; ")}${earlier}. ` +
+    `The discarded configuration is kept in the state directory, as cib/${file}.`
+  );
+}
