@@ -6,7 +6,9 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import { CONSTRAINTS, configSection } from "../cib/sections.ts";
+import { commandLine } from "../command-line.ts";
 import { handoverId } from "../records/handover.ts";
+import { lockingNodes } from "../records/shutdown-lock.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
@@ -59,7 +61,14 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     const created = constraint(resource, node.name, "INFINITY", options);
     const status = clusterStatus(cib);
     const wait = unavailabilityNote(cib, status, node.name);
-    const when = wait === undefined ? "" : ` as soon as ${node.name} is online again`;
+    const locks = lockingNodes(cib, place.element).filter((name) => name !== node.name);
+    const conditions = [
+      ...(wait === undefined ? [] : [`${node.name} is online again`]),
+      ...locks.map(
+        (name) => `its shutdown lock ends ("${commandLine("resource", "cleanup", resource, "--node", name)}")`,
+      ),
+    ];
+    const when = conditions.length === 0 ? "" : ` as soon as ${conditions.join(" and ")}`;
     return plan(
       [
         ...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion),

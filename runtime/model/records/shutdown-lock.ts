@@ -26,6 +26,15 @@ export const lockableServices = cachedPerConfiguration((configuration): Readonly
   return ids;
 });
 
+/** The nodes for which a part of this resource waits. */
+export function lockingNodes(cib: Element, resource: Element): string[] {
+  const ids = primitiveIds(resource);
+  const holds = (history: Element) => isLocked(history) && ids.includes(history.attributes["id"] ?? "");
+  return childrenNamed(childNamed(cib, "status"), "node_state")
+    .filter((state) => historiesOf(state).some(holds))
+    .map(({ attributes: { uname = "" } }) => uname);
+}
+
 /** One message for each node that services wait for. */
 export function shutdownLockTexts(cib: Element, configuration: Configuration, nowEpochSeconds: number): string[] {
   const lockable = lockableServices(configuration);

@@ -47,6 +47,7 @@ import { Planning } from "./planning/planning.ts";
 import { activeResources } from "./status/history.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { RecoveryLog } from "./status/recovery-log.ts";
+import { abandonedLockEdits } from "./status/shutdown-locks.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
@@ -424,6 +425,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #syncNodeStates(context: ControllerContext): void {
     const quorumState = this.#quorumState;
     if (quorumState === undefined) return;
+    const released = abandonedLockEdits(context.writer.working);
+    if (released.length > 0) {
+      context.writer.write(released);
+      this.#planning.atOnce("a shutdown lock has ended");
+    }
     const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
     if (missing.length > 0) context.writer.write(missing);
     if (context.primary) reconcileVoters(this.#config, this.#cib, quorumState, context);

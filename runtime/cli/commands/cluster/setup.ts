@@ -7,6 +7,7 @@ import { setUnfenced } from "../../../client/cluster/unfenced.ts";
 import { invite } from "../../../client/members.ts";
 import { queryCib } from "../../../client/session.ts";
 import { readText } from "../../../compat/text.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { isUnfenced } from "../../../model/cib/unfenced-mode.ts";
 import {
   failoverChoiceLines,
@@ -18,6 +19,7 @@ import {
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
+import { readDevices, serves } from "../../../services/fencer/devices.ts";
 import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
@@ -72,7 +74,7 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
   const lines = [
     formatLaunch(config, launched),
     ...notes,
-    ...(isUnfenced(cib) ? [UNFENCED_REMARK] : twoNodeNotes(config)),
+    ...(isUnfenced(cib) ? [UNFENCED_REMARK] : twoNodeNotes(config, cib)),
   ];
   printResult(io, options, { cluster, node: self.name, file, nodes: launched.members }, text, lines);
 }
@@ -100,12 +102,20 @@ function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
   return `It runs in the background and writes to ${logFile}. After a restart of the machine: systole node ${file}`;
 }
 
-function twoNodeNotes(config: NodeConfig): string[] {
+interface JoinedNode extends Pick<NodeConfig, "quorum" | "arbiter"> {
+  readonly self: { readonly name: string };
+}
+
+export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
   if (twoNodesProblems(config).length > 0)
     return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`, UNFENCED_REMEDY];
-  if (config.quorum.twoNode && config.nodes.length > 2)
-    return [`Failover needs a fence device for ${config.self.name}, too. "systole status" says if it has none.`];
-  return config.quorum.twoNode ? ["Failover between two nodes needs a fence device: systole fence-device create"] : [];
+
+  const { name } = config.self;
+  const devices = readDevices(cib);
+  if (!config.quorum.twoNode || devices.some((device) => serves(device, name))) return [];
+  if (devices.length > 0 || config.quorum.nodes.length > 2)
+    return [`Failover needs a fence device for ${name}, too. "systole status" says if it has none.`];
+  return ["Failover between two nodes needs a fence device: systole fence-device create"];
 }
 
 async function tokenText(io: CliIo, argument: string | undefined, file: string | undefined): Promise<string> {

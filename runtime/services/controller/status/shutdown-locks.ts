@@ -15,6 +15,7 @@ import { stepOf } from "../../../kernel/cib/version.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
+import { isVacant, rosterOf } from "../../../model/records/roster.ts";
 import { isLocked, lockableServices, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { nodeState, transientAttribute } from "../../attributes/edits.ts";
 import type { OperationResult } from "../../messages.ts";
@@ -79,9 +80,24 @@ export function staleLockEdits(cib: Element, configuration: Configuration): CibE
   return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
     const { id: nodeId = "" } = state.attributes;
     const stale = historiesOf(state).filter((one) => isLocked(one) && !lockable.has(one.attributes["id"] ?? ""));
-    return stale.flatMap((history): CibEdit[] => {
-      if (history.children.length > 0) return putEdits(nodeId, withAttributes(history, { [SHUTDOWN_LOCK]: undefined }));
-      return [{ edit: "delete", path: [...historyPath(nodeId), stepOf(history)] }];
-    });
+    return stale.flatMap((history) => releaseEdits(nodeId, history));
   });
+}
+
+/** Removes the locks of machines that were removed or replaced, and so can never return. */
+export function abandonedLockEdits(cib: Element): CibEdit[] {
+  const roster = rosterOf(cib);
+  if (roster === undefined) return [];
+
+  const gone = [...roster.removed, ...roster.nodes.filter(({ id }) => isVacant(roster, id))];
+  return gone.flatMap(({ id }) =>
+    historiesOf(nodeState(cib, `${id}`))
+      .filter(isLocked)
+      .flatMap((history) => releaseEdits(`${id}`, history)),
+  );
+}
+
+function releaseEdits(nodeId: string, history: Element): CibEdit[] {
+  if (history.children.length > 0) return putEdits(nodeId, withAttributes(history, { [SHUTDOWN_LOCK]: undefined }));
+  return [{ edit: "delete", path: [...historyPath(nodeId), stepOf(history)] }];
 }

@@ -36,6 +36,7 @@ const ONTO_NODE: readonly Row[] = [
   [2, "itself", constraints.grantTickets],
   [2, "all", options.release],
   [2, "connection", options.release],
+  [2, "all", state.releaseShutdownLock],
   [2, "all", state.clearHistory],
   [2, "all", state.clearFailedStops],
   [2, "promotable others", options.allowPromotion],

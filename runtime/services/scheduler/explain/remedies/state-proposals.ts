@@ -5,6 +5,7 @@ import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
 import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../../model/edits/cluster.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
+import { isLocked } from "../../../../model/records/shutdown-lock.ts";
 import { type Proposal, propose, type Subject } from "./proposal.ts";
 
 /** Bounds the failed resources considered as the cause of an on-fail=standby. */
@@ -97,6 +98,14 @@ export function clearFailedStops(subject: Subject): Proposal[] {
     const { id = "", uname = id } = state.attributes;
     const text = `clean up after the failed stop of ${subject.id} on ${uname}`;
     return cleanup([...edits, ...failCounts(subject, state).map(deletion)], text, subject.id, uname);
+  });
+}
+
+export function releaseShutdownLock(subject: Subject): Proposal[] {
+  return below({ path: [], ...subject.cib }, STATES).flatMap((state) => {
+    const { id = "", uname = id } = state.attributes;
+    const edits = histories(subject, state).filter(isLocked).map(deletion);
+    return cleanup(edits, `release the shutdown lock of ${subject.id} on ${uname}`, subject.id, uname);
   });
 }
 
