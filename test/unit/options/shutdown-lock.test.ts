@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { withoutIdleHistory } from "../../../runtime/client/what-if/lean-cib.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
+import { UNFENCED } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
@@ -104,3 +105,26 @@ test("The shortened CIB of what-if keeps the lock", () => {
   const lean = withoutIdleHistory(cib, readCluster(cib, { nowEpochSeconds: EPOCH_MS / 1000, md5Hex }));
   assert.ok(clusterStatus(lean).problems.some((text) => text.includes(RELEASE)));
 });
+
+for (const [name, mode] of Object.entries({ "Without fencing": {}, "In the unfenced mode": { [UNFENCED]: "force" } })) {
+  const properties = { "shutdown-lock": "true", "stonith-enabled": "false", ...mode };
+
+  test(`${name}, a crashed node holds nothing, and a stopped one keeps its lock`, () => {
+    const crashed = Running.settled({ properties, constraints: prefers("web", "n2") });
+    crashed.node(2).services.clear();
+    assert.equal(crashed.lose(2).pass(10_000).where("web").length, 1);
+
+    const cluster = stopped(1, properties).pass(60_000);
+    assert.deepEqual([cluster.where("web"), isReported(cluster)], [[], true]);
+  });
+
+  test(`${name}, a node that crashes during its shutdown holds nothing`, () => {
+    const resources = `<group id="both">${service("db")}${service("web")}</group>`;
+    const cluster = Running.settled({ properties, resources, constraints: prefers("both", "n2") });
+    cluster.agentMs.set("stop db", 15_000);
+    cluster.input(2, { type: "shutdown" });
+    cluster.pass().lose(2).pass(10_000);
+    assert.deepEqual([cluster.nodesOf("stop", "web"), cluster.where("web").length], [["n2"], 1]);
+    assert.equal(isReported(cluster), false);
+  });
+}

@@ -10,6 +10,7 @@ import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, StoreRecord } from "../../../runtime/kernel/messages.ts";
+import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import type {
   AgentCall,
@@ -152,7 +153,11 @@ export class Cluster {
         self: node.id,
         incarnation: node.incarnation,
         nodes,
-        kernel: { quorum: () => quorum, hash: sha256, validateConfiguration: () => [] },
+        kernel: {
+          quorum: (cib) => ({ ...quorum, ...(isUnfenced(cib) && { unfenced: true }) }),
+          hash: sha256,
+          validateConfiguration: () => [],
+        },
         schedule: (cib, options) => {
           this.synchronousPlans += 1;
           return schedule(cib, options);

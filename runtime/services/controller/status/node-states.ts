@@ -8,11 +8,13 @@ import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { TransitionGraph } from "../../transition.ts";
 import { metaOf } from "../transition/operations.ts";
-import { activeResources } from "./history.ts";
+import { activeResources, historyPath } from "./history.ts";
 import { keepLockEdits } from "./shutdown-locks.ts";
 
 /** Names the incarnation that a <node_state> describes, so that an earlier one's history is not mistaken for the current one's. */
@@ -147,12 +149,23 @@ function uncleanUpdate(
   // Name the lost incarnation, so that another coordinator does not mistake a later one's leave for its own.
   const wanted = unfenced === undefined ? lost : { ...lost, [INCARNATION]: `${unfenced}` };
   const differs = !hasAttributes(state, wanted);
-  const overrides = SHUTDOWN_ATTRIBUTES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []);
+  const overrides = [
+    ...SHUTDOWN_ATTRIBUTES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []),
+    ...unlockEdits(state, `${node.id}`),
+  ];
   if (!differs) return { edits: overrides };
   return {
     edits: [{ edit: "set", path: nodeStatePath(`${node.id}`), attributes: wanted }, ...overrides],
     became: "unclean",
   };
+}
+
+/** A shutdown that ends in a crash locks nothing, and without fencing nothing else would remove its locks. */
+function unlockEdits(state: Element, id: string): CibEdit[] {
+  return historiesOf(state)
+    .filter(isLocked)
+    .map((history) => withAttributes(history, { [SHUTDOWN_LOCK]: undefined }))
+    .map((history) => ({ edit: "put", parent: historyPath(id), element: history }));
 }
 
 /** These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before that, or somebody else set them. */

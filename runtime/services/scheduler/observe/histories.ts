@@ -4,6 +4,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { type Entry, entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
+import { isLocked } from "../../../model/records/shutdown-lock.ts";
 import { type Binder, bind, isAnonymous } from "./binding.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
@@ -97,21 +98,27 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   const { survey, inventory } = reader;
   const { fencingEnabled, shutdownLock } = survey.definitions.properties;
   // Without fencing, nothing is taken to run on a node that is away, unless it left in maintenance with its services
-  // running. As in Pacemaker, shutdown-lock makes its history count too.
+  // running. Its shutdown locks count all the same.
   const isAway = !fencingEnabled && node.presence === "offline" && !isConnected(reader.links.get(node));
   const hasKept = isAway && node.maintenance && nodeRecord(survey.definitions.cib, node.id, KEPT_STATE) !== undefined;
   if (isAway && !shutdownLock && !hasKept) return [];
+  const hasOnlyLocks = isAway && !hasKept && !isPacemakerState(survey, node);
 
   const failCounts = failCountsOn(node);
   const readings: Reading[] = [];
   for (const { id, element, entries } of historiesOn(node).values()) {
-    if (entries.length === 0 && element.attributes["shutdown-lock"] === undefined) continue;
+    if ((hasOnlyLocks || entries.length === 0) && !isLocked(element)) continue;
 
     const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));
     const failures = failCounts.get(isAnonymous(home) ? home.primitive.id : id) ?? NO_FAILURES;
     readings.push(readFact(survey, home, { id, node, element, entries }, failures, reader.nodes));
   }
   return readings;
+}
+
+/** With shutdown-lock, Pacemaker reads the whole history of a node that is away, and so never recovers from its crash. Only plans for its CIBs do that. */
+function isPacemakerState({ definitions }: Survey, { state }: NodeDraft): boolean {
+  return !definitions.properties.unfenced && state?.attributes["systole-incarnation"] === undefined;
 }
 
 function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
