@@ -40,15 +40,23 @@ export function scheduleChanged(before: Element, after: Element): Schedule {
 
 export function planChange(before: Element, after: Element): Plan {
   const present = scheduleNow(before);
-  const planned = new Set(present.summary.map(keyOf));
-  const guesses = new Set(guessedActions(before, present).map(keyOf));
-  const all = scheduleChanged(before, after).summary;
+  const planned = new Set(present.summary.flatMap(asPerformed).map(keyOf));
+  const guesses = new Set(guessedActions(before, present).flatMap(asPerformed).map(keyOf));
+  const all = scheduleChanged(before, after).summary.flatMap(asPerformed);
   return {
     actions: all.filter((action) => !planned.has(keyOf(action))),
     alreadyPlanned: all.filter((action) => planned.has(keyOf(action)) && !guesses.has(keyOf(action))),
     deferred: deferredRestarts(before, after).map(({ text }) => text),
     probesPending: guesses.size > 0,
   };
+}
+
+/** A service that keeps one of its copies is neither restarted nor moved. */
+function asPerformed(action: PlannedAction): PlannedAction[] {
+  const { subject, surplusOn } = action;
+  return (
+    surplusOn?.map((detail) => ({ verb: "Stop", subject, detail, reason: "due to a copy on another node" })) ?? [action]
+  );
 }
 
 /** The actions that stop or move services. Fence devices do not count. */

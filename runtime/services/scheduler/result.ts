@@ -55,6 +55,8 @@ export interface PlannedAction {
   readonly blocked?: true;
   /** For Restart: the instance is promoted now. */
   readonly promoted?: true;
+  /** Despite the verb, which is Pacemaker's, one copy keeps running (multiple-active=stop_unexpected), and only those on these nodes stop. */
+  readonly surplusOn?: readonly string[];
 }
 
 export interface Problem {

@@ -38,6 +38,9 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
   // The stop that cleans up after a live migration disturbs nothing.
   if (actions.every(({ operation, node }) => operation === "stop" && !activeOn.includes(node ?? ""))) return [];
 
+  const kept = actions.find(({ because }) => because[0]?.code === "expected")?.node;
+  if (kept !== undefined) return surplusStops(instance, kept);
+
   // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
   const [from = instance.node] = activeOn;
@@ -53,6 +56,16 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
     ? `${resource} fails over from ${from} to ${to}: ${from} stopped responding`
     : `${resource} ${formatDisturbance(instance, from, to)}${why}`;
   return [given({ text, resource, node: from })];
+}
+
+/** With multiple-active=stop_unexpected, the copy on `kept` is not touched. */
+function surplusStops({ resource, actions }: InstanceExplanation, kept: string): Disturbance[] {
+  return actions
+    .filter(({ operation, state, node }) => operation === "stop" && state !== "blocked" && node !== kept)
+    .map(({ node, because }) => {
+      const text = `${resource} stays on ${kept} and is stopped on ${node}${reasonText(because[0])}`;
+      return given({ text, resource, node });
+    });
 }
 
 function formatDisturbance(instance: InstanceExplanation, from?: string, to?: string): string {

@@ -66,9 +66,11 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
       path.steps.filter((step) => runs(step, dropped)),
     );
     const detail = changeText(instance, stop, start, outcome);
-    if (hasFailed(instance, stop)) return [action("Recover", detail)];
-    if (stop.node !== start.node) return [action("Move", detail)];
-    const restart = action("Restart", detail, stop);
+    const surplusOn = stops.filter(({ implied }) => implied !== "expected").map(({ node }) => node.name);
+    const surplus = start.implied === "expected" ? { surplusOn } : {};
+    if (hasFailed(instance, stop)) return [{ ...action("Recover", detail), ...surplus }];
+    if (stop.node !== start.node) return [{ ...action("Move", detail), ...surplus }];
+    const restart = { ...action("Restart", detail, stop), ...surplus };
     return [role === "Promoted" ? { ...restart, promoted: true } : restart];
   }
 

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { planChange } from "../../../../../runtime/client/change/plan.ts";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
@@ -106,3 +107,28 @@ test("the stop on the source of a completed migration disturbs nothing", () => {
   const [left, arrived] = [ran("web", "migrate_to", 0, move), ran("web", "migrate_from", 0, move)];
   assert.deepEqual(summaries(state(1, HERE, left) + state(2, HERE, arrived)), []);
 });
+
+for (const [kept, surplus] of [
+  ["n1", "n2"],
+  ["n2", "n1"],
+]) {
+  test(`the copy on ${kept} that stop_unexpected keeps is neither restarted nor moved`, () => {
+    const meta = '<nvpair id="m-a" name="multiple-active" value="stop_unexpected"/>';
+    const web = WEB.replace("/>", `><meta_attributes id="m">${meta}</meta_attributes></primitive>`);
+    const there = `<rsc_location id="l" rsc="web" node="${kept}" score="100"/>`;
+    const twice = clusterOf(
+      state(1, HERE, ran("web", "start", 0)) + state(2, HERE, ran("web", "start", 0)),
+      there,
+      web,
+    );
+
+    assert.deepEqual(summariesOf(twice), [
+      `web stays on ${kept} and is stopped on ${surplus}, because it is active on several nodes at once (n1, n2)`,
+    ]);
+    const actions = planChange(clusterOf("", "", ""), twice).actions.filter(({ subject }) => subject === "web");
+    assert.deepEqual(
+      actions.map(({ verb, detail }) => [verb, detail]),
+      [["Stop", surplus]],
+    );
+  });
+}
