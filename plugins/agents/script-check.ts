@@ -27,7 +27,7 @@ const parameters = Type.Object({
 });
 
 const permissions = {
-  run: ["sh -c {command}"],
+  run: ["sh -c *"],
   user: ["{user}"],
   daemon: ["sleep infinity"],
   attributes: ["{attribute}"],
@@ -45,7 +45,9 @@ async function failureOf({ params, remainingMs, run }: Ctx): Promise<string | un
   const timeoutMs = Math.max(1, Math.min(params.timeout, remainingMs() - RESERVE_MS));
   const user = params.user === undefined ? {} : { user: params.user };
   try {
-    const { code, stdout, stderr } = await run("sh", ["-c", params.command], {
+    const { code, stdout, stderr } = await run("sh", ["-c", 'eval "$SYSTOLE_CHECK"'], {
+      // As an argument, the command would be in the process list, where `pgrep -f NAME` always finds it.
+      env: { SYSTOLE_CHECK: params.command },
       allowFailure: true,
       timeoutMs,
       ...user,

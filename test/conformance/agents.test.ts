@@ -1,6 +1,7 @@
 // Behaviour of individual bundled agents beyond the rules of the kit.
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
@@ -272,4 +273,21 @@ test("filesystem tells a missing mount helper from a bad superblock", async () =
       program === "mount" ? { code: 32, stdout: "", stderr } : await ctx.run(program, ...rest);
     await assert.rejects(filesystem.spec.start({ ...ctx, run }), { code });
   }
+});
+
+test("the command of script-check does not find itself among the arguments of its shell", async () => {
+  const world = createFakeWorld({
+    commands: {
+      sh: (args, { env }) => ({ code: spawnSync("/bin/sh", args, { env: { ...process.env, ...env } }).status ?? 1 }),
+    },
+  });
+  const verdict = async (command: string) => {
+    await scriptCheck.spec.start(world.context({ command, attribute: "up", timeout: 1_000, rise: 1, fall: 1 }));
+    const value = world.attributes.get("up");
+    await scriptCheck.spec.stop(world.context({ command, attribute: "up", timeout: 1_000, rise: 1, fall: 1 }));
+    return value;
+  };
+
+  assert.equal(await verdict("grep -q myproxy /proc/$$/cmdline || exit 1"), "0");
+  assert.equal(await verdict(`test 'a  b' = "a  b" && grep -q /bin/sh /proc/$$/cmdline`), "1");
 });
