@@ -36,9 +36,6 @@ import { watchdogCallOf } from "./watchdog/watchdogs.ts";
 
 export type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 
-/** EX_CONFIG of sysexits.h. */
-const CONFIG_EXIT = 78;
-
 /** Time to deliver a failing node's last message. It delays the fence by as much. */
 const LINGER_MS = 250;
 
@@ -75,7 +72,8 @@ class ClusterNode implements NodeMachine {
         this.#deviceOutcome({ type: "plugin-outcome", kind: "fence-device", id, outcome }),
       selfTerminate: (code, text, leavesCleanly) => {
         if (leavesCleanly) {
-          this.#stop({ code: CONFIG_EXIT, text, leavesCleanly: true });
+          const exit = this.#shutdown.dismiss(code, text);
+          if (exit !== undefined) this.#stop(exit);
           return;
         }
         this.#report({ kind: "disk", code, text, severity: "error" });

@@ -20,6 +20,9 @@ export const LAST_ALERTS_MS = 2_000;
 /** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
 export const STOPPED_TOGETHER_MS = 1000;
 
+/** EX_CONFIG of sysexits.h. */
+const CONFIG_EXIT = 78;
+
 export interface ShutdownConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
@@ -48,6 +51,8 @@ export class Shutdown {
   readonly #name: string;
   readonly #deps: ShutdownDeps;
   #requestedMs: number | undefined;
+  /** Why this node may not stay, while it stops its services. */
+  #dismissal: string | undefined;
   /** Since when only alerts delay the exit. */
   #lastAlertsSinceMs: number | undefined;
   readonly #options: () => ScheduleOptions;
@@ -68,10 +73,29 @@ export class Shutdown {
     return true;
   }
 
-  /** True if `systole cluster stop` requires this node to shut down, and it has not begun. */
+  /**
+   * The exit of a node that may not be a member; undefined if it shuts down first. A removed node that is alone in the unfenced mode runs services, and
+   * nobody else would stop them.
+   */
+  dismiss(code: string, text: string): NodeExit | undefined {
+    const stopsServices = this.#dismissal !== undefined || this.#deps.kernel.standing?.unfenced === true;
+    if (code !== "node-removed" || !stopsServices) return this.#dismissed(text);
+
+    this.#dismissal = text;
+    return undefined;
+  }
+
+  #dismissed(text: string): NodeExit {
+    const { active } = this.#deps.executor;
+    const left = active.length === 0 ? "" : ` Stop what may still run here: ${active.join(", ")}.`;
+    return { code: CONFIG_EXIT, text: `${text}${left}`, leavesCleanly: true };
+  }
+
+  /** True if `systole cluster stop` or its removal requires this node to shut down, and it has not begun. */
   get isDue(): boolean {
     const { self, incarnation } = this.#config;
-    return this.#requestedMs === undefined && mustExit(this.#deps.kernel.cib, self, incarnation);
+    if (this.#requestedMs !== undefined) return false;
+    return this.#dismissal !== undefined || mustExit(this.#deps.kernel.cib, self, incarnation);
   }
 
   /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
@@ -88,11 +112,16 @@ export class Shutdown {
     return this.isDue ? nowMs : earliest(this.#escalationMs(), this.#lastAlertsMs(nowMs));
   }
 
+  decide(nowMs: number): NodeExit | undefined {
+    const exit = this.#departure(nowMs);
+    return exit === undefined || this.#dismissal === undefined ? exit : this.#dismissed(this.#dismissal);
+  }
+
   /**
    * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what an earlier incarnation left running.
    * Without a release it exits uncleanly, and at once if no other node depends on it.
    */
-  decide(nowMs: number): NodeExit | undefined {
+  #departure(nowMs: number): NodeExit | undefined {
     const { kernel, executor, watchdogs } = this.#deps;
     const isRequested = this.#requestedMs !== undefined;
     const state = nodeState(kernel.cib, `${this.#config.self}`);

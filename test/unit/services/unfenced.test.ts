@@ -17,6 +17,7 @@ import { twoNodesProblems, UNFENCED_COMMAND } from "../../../runtime/model/two-n
 import { statefulResources, unfencedEdits, unfencedMode } from "../../../runtime/model/unfenced.ts";
 import { refusedByUnfencedMode } from "../../../runtime/services/unfenced.ts";
 import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
+import { Running } from "../options/running.ts";
 
 const NODES = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
 const TWO_NODE = { nodes: NODES, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: false };
@@ -146,4 +147,16 @@ test("two nodes without fencing are told of the command, unless they are in the 
     assert.deepEqual(twoNodesProblems({ quorum: { ...quorum, unfenced: true }, isFencingDisabled: true }), []);
   }
   assert.deepEqual(twoNodesProblems({ quorum: TWO_NODE }), []);
+});
+
+test("a lone node that learns of its replacement stops its services before it exits", () => {
+  const properties = { "systole-unfenced": "force", "stonith-enabled": "false" };
+  const cluster = Running.settled({ properties }, 2).lose(1).pass(10_000);
+  assert.deepEqual([cluster.node(2).machine.standing?.unfenced, [...cluster.node(2).services.keys()]], [true, ["web"]]);
+
+  const nodes = NODES.map(({ id, name }) => ({ id, name, votes: 1, links: [`10.0.0.${id}:7405`] }));
+  cluster.input(2, { type: "roster", report: "files", files: { nodes, key: "000000000000" }, takesPeers: true });
+  cluster.input(2, { type: "roster", report: "removed", by: 1 });
+  cluster.pass();
+  assert.deepEqual([cluster.node(2).exit?.code, cluster.nodesOf("stop", "web").at(-1)], [78, "n2"]);
 });
