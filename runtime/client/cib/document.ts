@@ -1,11 +1,13 @@
 // Operations on the CIB as a whole: query, replace, compare and recover.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { formatVersion, versionOf, withToolFeatureSet, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
+import { configuredNode } from "../../model/cib/sections.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
@@ -13,6 +15,7 @@ import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { missingNodes } from "../../services/controller/status/node-states.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
@@ -69,7 +72,7 @@ export async function replaceConfiguration(
     : await withLaterAgentWrites(session, document, cib);
   const wanted = configurationOf(current?.cib ?? document);
 
-  const safe = keepSafetyState(withChildren(cib, [wanted]), cib);
+  const safe = keepSafetyState(await withMembers(session, withChildren(cib, [wanted]), cib), cib);
   const { cib: guarded, kept: fences } = keepDrbdFences(safe.cib, cib);
   const kept = [...safe.kept, ...fences];
   const element = childNamed(guarded, "configuration") ?? wanted;
@@ -91,6 +94,14 @@ export async function replaceConfiguration(
     force,
     forceRemoval: force,
   });
+}
+
+/** The coordinator lists its members in any configuration that it commits (services/guard.ts). */
+async function withMembers(session: Session, wanted: Element, running: Element): Promise<Element> {
+  // A node that only this node's file names is no member yet.
+  const members = (await queryReport(session)).nodes.filter(({ id }) => configuredNode(running, `${id}`) !== undefined);
+  const listed = applyEdits(wanted, missingNodes(wanted, members));
+  return listed.ok ? listed.cib : wanted;
 }
 
 function keptWarning(writer: string, names: readonly string[]): string[] {

@@ -237,6 +237,6 @@ function checkFencing(survey: Survey, problems: Problems): void {
     "warning",
     "no-fence-device",
     { parent: undefined, name: "cib", id: undefined },
-    "Fencing is enabled, but there is no fence device, so no resource will be started. Add a primitive of class stonith, or set stonith-enabled to false and accept that a lost node may still be writing.",
+    "Fencing is enabled, but there is no fence device, so no resource will be started. Add a primitive of class stonith, or set stonith-enabled to false and accept that a lost node may still be writing. Stateless services need neither on a cluster in the unfenced mode (systole cluster unfenced on).",
   );
 }

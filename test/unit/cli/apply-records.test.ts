@@ -50,3 +50,21 @@ test("cib apply is still refused after a concurrent change", async (t) => {
   assert.match((await node.run("cib apply - --json", { stdin })).out, /"code":"stale"/);
   assert.equal(node.history.length, 0);
 });
+
+test("cib apply previews a file together with the mode and the nodes that the cluster keeps", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const resources = '<resources><primitive id="fresh" class="ocf" provider="systole" type="dummy"/></resources>';
+  const stdin = `<cib><configuration><crm_config/><nodes/>${resources}<constraints/></configuration></cib>`;
+  const preview = async () => (await node.run("cib apply - --plan --force", { stdin })).out;
+  assert.match(await preview(), /no fence device/);
+
+  node.setProperty("systole-unfenced", "true");
+  const text = await preview();
+  assert.doesNotMatch(text, /no fence device|- nodes/);
+  assert.match(text, /start.* fresh/i);
+
+  await node.run("cib apply - --force --yes", { stdin });
+  await node.run("cib apply - --force --yes", { stdin });
+  assert.equal(node.history.length, 1, "the same file changes nothing again");
+});

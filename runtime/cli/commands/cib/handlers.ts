@@ -10,7 +10,7 @@ import { diffElements } from "../../../kernel/cib/diff.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";
 import type { Patchset } from "../../../kernel/messages.ts";
-import { problemText } from "../../../model/validate.ts";
+import { problemText, validateCib } from "../../../model/validate.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { readCibFile, refuse, refuseInvalid } from "../../cib-file.ts";
 import type { CliIo } from "../../io.ts";
@@ -33,11 +33,13 @@ export interface ApplyFlags extends ChangeOptions {
 
 export async function applyFile(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
   const document = await readCibFile(io, file);
-  const fileWarnings = refuseInvalid(document, file).map(problemText);
+  refuseInvalid(document, file);
   await withClient(io, options, async (session) => {
     const change = await replaceConfiguration(session, document, { source: file, force: options.force === true });
     const draft = await change.draft();
-    const warnings = [...fileWarnings, ...draft.warnings];
+    // The cluster adds its own records to the file, and one of them is the unfenced mode.
+    const problems = validateCib(withConfigurationOf(document, draft.after));
+    const warnings = [...problems.map(problemText), ...draft.warnings];
     if (draft.edits.length > 0 && (options.plan || options.dryRun)) return printDryRun(io, options, change, warnings);
     const diff = renderDiff(io, draft);
     await printApplied(io, options, await applyChange(io, options, change), {

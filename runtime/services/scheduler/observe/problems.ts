@@ -14,7 +14,7 @@ function missingDevice(observation: Observation): Problem[] {
   if (!isHalted(observation) || observation.instances.length === 0) return [];
 
   const text =
-    "Fencing is enabled but there is no fence device, so no resource is started. Configure a fence device, or set fencing-enabled=false if nothing is shared between nodes.";
+    "Fencing is enabled but there is no fence device, so no resource is started. Configure a fence device, or set fencing-enabled=false if nothing is shared between nodes. Stateless services can use the unfenced mode: systole cluster unfenced on";
   return [{ severity: "error", code: "no-fence-device", text }];
 }
 
