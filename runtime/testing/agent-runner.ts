@@ -3,7 +3,7 @@
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
-import { withFailedReload } from "../model/failed-reload.ts";
+import { withFailedReload } from "../model/history/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";

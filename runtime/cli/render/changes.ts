@@ -1,8 +1,8 @@
 // Renders a configuration diff, one line per added, removed or modified element.
 
-import { diffLine, diffLineText } from "../../client/change/diff-lines.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { diffLine, diffLineText } from "../../model/diff-lines.ts";
 import { line, type RenderOptions, span } from "./text.ts";
 
 const MAX_LINES = 60;

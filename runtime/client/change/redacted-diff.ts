@@ -4,11 +4,11 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { elementAt, formatPath } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { type DiffLine, diffContents, diffLine } from "../../model/diff-lines.ts";
 import { plainText } from "../../model/one-line.ts";
 import { BLOT, createCibRedactor } from "../../model/secrets.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
-import { type DiffLine, diffContents, diffLine } from "./diff-lines.ts";
 import type { CibPair } from "./types.ts";
 
 const MAX_ENTRIES = 1_000;

@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
-import { hasFailedReload } from "../../model/failed-reload.ts";
+import { hasFailedReload } from "../../model/history/failed-reload.ts";
 import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";

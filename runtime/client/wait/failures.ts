@@ -1,7 +1,7 @@
 // Collects the operations that have failed since a change. The status keeps only the last failure of each instance.
 
 import { baseId } from "../../model/cib/resources.ts";
-import { failedReloads, isReload } from "../../model/failed-reload.ts";
+import { failedReloads, isReload } from "../../model/history/failed-reload.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface Failure {

@@ -2,7 +2,7 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { formatTransitionKey, formatTransitionMagic, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
-import { isReload } from "../../model/failed-reload.ts";
+import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { digestText, filterForDigest } from "../../services/scheduler/digest-text.ts";

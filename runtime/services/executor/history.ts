@@ -4,8 +4,8 @@
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
-import { isReload } from "../../model/failed-reload.ts";
 import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../model/history/entries.ts";
+import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";

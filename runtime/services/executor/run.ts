@@ -13,7 +13,7 @@
 // done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { backoff } from "../../kernel/backoff.ts";
-import { isReload } from "../../model/failed-reload.ts";
+import { isReload } from "../../model/history/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import {

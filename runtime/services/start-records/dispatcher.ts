@@ -5,7 +5,7 @@
 
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
-import { withFailedReload } from "../../model/failed-reload.ts";
+import { withFailedReload } from "../../model/history/failed-reload.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withFailedReload } from "../../../runtime/model/failed-reload.ts";
+import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
 import { REPORT_PREFIX, reportText, UNSTARTABLE } from "../../../runtime/model/records/resource-report.ts";
 import { FaultyCluster, SETTLE_MS, serve } from "./simulated-node.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { failedReloads } from "../../../../runtime/model/failed-reload.ts";
+import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";

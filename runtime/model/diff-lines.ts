@@ -1,10 +1,10 @@
 // Describes the differences between two configurations, one line for each added, removed or modified element.
 
-import { commentText } from "../../kernel/cib/comment.ts";
-import type { Element } from "../../kernel/cib/element.ts";
-import { elementAt } from "../../kernel/cib/version.ts";
-import type { CibChange, CibPath } from "../../kernel/messages.ts";
-import { constraintText, isConstraint } from "../../model/constraint-text.ts";
+import { commentText } from "../kernel/cib/comment.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import { elementAt } from "../kernel/cib/version.ts";
+import type { CibChange, CibPath } from "../kernel/messages.ts";
+import { constraintText, isConstraint } from "./constraint-text.ts";
 
 export interface DiffLine {
   readonly kind: "added" | "removed" | "changed";

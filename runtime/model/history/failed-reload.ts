@@ -1,9 +1,9 @@
 // A reload that failed while the service kept running. The history records it as successful, so that the scheduler neither recovers the service nor reloads it
 // again. The error is the entry's exit reason, and part of the instance's report until a later reload or start succeeds.
 
-import { childrenNamed, type Element } from "../kernel/cib/element.ts";
-import { oneLine } from "./one-line.ts";
-import type { Report } from "./records/resource-report.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { oneLine } from "../one-line.ts";
+import type { Report } from "../records/resource-report.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 const FAILED = "Reload failed, and the service keeps running";
