@@ -11,6 +11,8 @@ import { PACEMAKER_SECRETS_DIRECTORY, readPacemakerFile } from "../plugin-host/m
 
 const MAX_READABLE_CHARACTERS = 150;
 const HASH_DIGITS = 16;
+/** Pacemaker cuts a longer value. */
+const MAX_VALUE_BYTES = 254;
 
 /** `resource` is the id of a primitive, without an instance number. */
 export interface SecretParameter {
@@ -41,6 +43,14 @@ export async function readPacemakerSecret(
   return await readPacemakerFile(pathOf(secret, directory));
 }
 
+/** Why Pacemaker would read another value from its file, if so. Never quotes the value. */
+export function pacemakerSecretFault(value: string): string | undefined {
+  if (value === "") return "it is empty";
+  if (/[\n\0]/.test(value)) return "it has a line break or a null character";
+  if (/[ \t\v\f\r]$/.test(value)) return "it ends in white space";
+  return Buffer.byteLength(value) > MAX_VALUE_BYTES ? `it has more than ${MAX_VALUE_BYTES} bytes` : undefined;
+}
+
 /** Writes the value and its MD5 sum on this machine, as Pacemaker's `cibsecret` does. @throws SystoleError `bad-value`, `file-unwritable` */
 export async function writePacemakerSecret(
   secret: SecretParameter,
@@ -48,6 +58,9 @@ export async function writePacemakerSecret(
   directory = PACEMAKER_SECRETS_DIRECTORY,
 ): Promise<void> {
   const path = pathOf(secret, directory);
+  const fault = pacemakerSecretFault(value);
+  if (fault !== undefined) throw new SystoleError("bad-value", `${path} cannot hold the secret: ${fault}.`);
+
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     writeFileAtomic(path, `${value}\n`, { mode: 0o600, durable: true });

@@ -40,6 +40,7 @@ const LONG = [
   "interop/migration/database.test.ts",
   "interop/migration/web-stack.test.ts",
   "interop/migration/unfenced-pair.test.ts",
+  "interop/migration/lost-node.test.ts",
   "interop/package.test.ts",
   "interop/export-failover.test.ts",
   "process/docs.test.ts",

@@ -39,16 +39,17 @@ test("the files are private, have Pacemaker's format, and are checked when they 
   const path = join(directory, "db/password");
   assert.ok("problem" in (await readPacemakerSecret(PASSWORD, directory)));
 
-  await writePacemakerSecret(PASSWORD, " a b ", directory);
+  await writePacemakerSecret(PASSWORD, " a b", directory);
 
-  assert.equal(readFileSync(path, "utf8"), " a b \n");
-  assert.equal(readFileSync(`${path}.sign`, "utf8"), "b974a5b92e7c0d2421ea8b6b5cb52260\n");
+  assert.equal(readFileSync(path, "utf8"), " a b\n");
+  assert.equal(readFileSync(`${path}.sign`, "utf8"), "38931ab3ba363b33d7fb0f21c24f5aa7\n");
   const modes = [join(directory, "db"), path, `${path}.sign`].map((each) => statSync(each).mode & 0o777);
   assert.deepEqual(modes, [0o700, 0o600, 0o600]);
-  assert.deepEqual(await readPacemakerSecret(PASSWORD, directory), { secret: " a b " });
+  assert.deepEqual(await readPacemakerSecret(PASSWORD, directory), { secret: " a b" });
 
   writeFileSync(path, "other\n");
   assert.ok("problem" in (await readPacemakerSecret(PASSWORD, directory)));
+  await assert.rejects(writePacemakerSecret(PASSWORD, "a ", directory), { code: "bad-value" });
   const outside = { resource: "db", parameter: "../escaped" };
   await assert.rejects(writePacemakerSecret(outside, "x", directory), { code: "bad-value" });
 });

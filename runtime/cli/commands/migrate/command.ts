@@ -15,6 +15,7 @@ function handoverOptions(command: Command): Command {
     .option("--yes", "do not ask")
     .addOption(new Option("--ssh <command>", "runs a command on another node, as root").default(SSH))
     .option("--no-ssh", "do not reach the other nodes: you run this command on each")
+    .option("--without <nodes>", "go on without these nodes, separated by commas: you have verified that they are off")
     .addOption(new Option("--follow").hideHelp());
 }
 

@@ -15,10 +15,11 @@ import { choicesOf } from "../../migrate/choices.ts";
 import { checkBack, pacemakerTarget, reviveSystole, systoleSource } from "../../migrate/handover/back.ts";
 import { checkForward, pacemakerSource, systoleTarget } from "../../migrate/handover/forward.ts";
 import { type Journal, readJournal, writeJournal } from "../../migrate/handover/journal.ts";
+import { onlineNodes, recoveryAdvice, requireDispensable } from "../../migrate/handover/lost-nodes.ts";
 import type { Host } from "../../migrate/handover/managers.ts";
 import { requirePacemaker } from "../../migrate/handover/pacemaker.ts";
 import { Peers, shellText } from "../../migrate/handover/peers.ts";
-import { conclude, handOver, type Outcome } from "../../migrate/handover/sequence.ts";
+import { conclude, handOver, type Outcome, survivors } from "../../migrate/handover/sequence.ts";
 import { LocalNode } from "../../migrate/handover/systole.ts";
 import { printResult } from "../../session.ts";
 import { flagsOf, wordsOf } from "./words.ts";
@@ -27,6 +28,7 @@ export interface MigrateFlags extends ChoiceFlags {
   readonly json?: true;
   readonly yes?: true;
   readonly ssh: string | false;
+  readonly without?: string;
   /** Another node has started this command, and concludes the handover. */
   readonly follow?: true;
 }
@@ -36,10 +38,16 @@ const WAIT_TIMEOUT_MS = 15 * 60_000;
 const POLL_INTERVAL_MS = 500;
 /** Shorter waits are not worth a line. */
 const QUIET_WAIT_MS = 10_000;
+const LONG_RUN_MS = 90_000;
 /** The command that an interrupted run has started here takes a moment to end. */
 const LOCK_TIMEOUT_MS = 5_000;
 /** An abstract socket, which the kernel frees when the process ends. */
 const LOCK = "\0systole-migrate";
+
+const MEANWHILE = "They keep running, but do not fail over until the end.";
+
+const WITHOUT =
+  "If a node is lost for good, make sure that it is off, and run this on the others again with --without NODE.";
 
 const LEAVE_COMMANDS = {
   Systole: "systole maintenance off",
@@ -61,9 +69,11 @@ export async function runMigrate(io: CliIo, flags: MigrateFlags): Promise<void> 
     say(io, flags, `The options of the first run apply: ${shellText(journal.words) || "none"}.`);
 
   const choices = await choicesOf(io, flagsOf(journal.words));
+  const lost = await confirmLost(io, flags, local, journal);
   await run(io, flags, journal, {
+    lost,
     source: pacemakerSource(journal, choices),
-    target: systoleTarget(local, journal, choices),
+    target: systoleTarget(local, journal, choices, lost),
   });
 }
 
@@ -73,7 +83,7 @@ async function beginForward(io: CliIo, flags: MigrateFlags): Promise<Journal> {
     words: wordsOf(flags),
   });
   say(io, flags, formatCheck(report, renderOptions(io)).trimEnd());
-  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} over to Systole?`);
+  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} over to Systole? ${MEANWHILE}`);
   writeJournal(journal);
   return journal;
 }
@@ -84,7 +94,12 @@ export async function runBack(io: CliIo, flags: MigrateFlags): Promise<void> {
   const journal = earlier?.direction === "back" ? earlier : await beginBack(io, flags, local, earlier);
 
   await reviveSystole(local, journal);
-  await run(io, flags, journal, { source: systoleSource(local, journal), target: pacemakerTarget(local, journal) });
+  const lost = await confirmLost(io, flags, local, journal);
+  await run(io, flags, journal, {
+    lost,
+    source: systoleSource(local, journal, lost),
+    target: pacemakerTarget(local, journal, lost),
+  });
 }
 
 async function beginBack(
@@ -93,11 +108,30 @@ async function beginBack(
   local: LocalNode,
   earlier: Journal | undefined,
 ): Promise<Journal> {
-  const { journal, findings } = await checkBack(local, earlier);
+  const { journal, findings } = await checkBack(local, earlier, lostOf(flags));
   for (const { text } of findings) say(io, flags, text);
-  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} back to Pacemaker?`);
+  await confirm(io, flags, `Hand the services of ${journal.nodes.join(", ")} back to Pacemaker? ${MEANWHILE}`);
   writeJournal(journal);
   return journal;
+}
+
+function lostOf({ without }: MigrateFlags): string[] {
+  return [...new Set(without?.split(","))].sort();
+}
+
+/** Not kept in the journal: a node that was off at one run may be on at the next. */
+async function confirmLost(io: CliIo, flags: MigrateFlags, local: LocalNode, journal: Journal): Promise<string[]> {
+  const lost = lostOf(flags);
+  if (lost.length === 0) return lost;
+
+  requireDispensable(lost, journal, await onlineNodes(local, journal));
+  await confirm(
+    io,
+    flags,
+    `Is ${lost.join(", ")} off, and will it stay off? If not, services run twice and data is lost.`,
+  );
+  if (await local.isRunning()) say(io, flags, recoveryAdvice("Systole", lost));
+  return lost;
 }
 
 /** Makes this the only handover on the machine. */
@@ -139,18 +173,18 @@ async function confirm(io: CliIo, { yes }: MigrateFlags, question: string): Prom
       "usage",
       "There is no terminal to ask for confirmation, so nothing was changed. To go on, add --yes.",
     );
-  if (!(await askYes(io, `${question} They keep running, but do not fail over until the end.`)))
-    throw refused("not-confirmed", "Nothing was changed.");
+  if (!(await askYes(io, question))) throw refused("not-confirmed", "Nothing was changed.");
 }
 
 async function run(
   io: CliIo,
   flags: MigrateFlags,
   journal: Journal,
-  managers: Pick<Host, "source" | "target">,
+  managers: Pick<Host, "source" | "target" | "lost">,
 ): Promise<void> {
   const isForward = journal.direction === "forward";
-  const command = ["systole", "migrate", ...(isForward ? journal.words : ["back"])];
+  const without = managers.lost.length === 0 ? [] : [`--without=${managers.lost.join()}`];
+  const command = ["systole", "migrate", ...(isForward ? journal.words : ["back"]), ...without];
   const report = (text: string): void => say(io, flags, text);
   const peers = new Peers();
   const waitFor: Host["waitFor"] = (missing) => awaitNodes(missing, peers, shellText(command), report);
@@ -158,12 +192,14 @@ async function run(
 
   if (journal.isFinished === true) return printOutcome(io, flags, host, await conclude(host, journal));
 
-  const others = journal.nodes.filter((node) => node !== journal.node);
+  const others = survivors(journal, managers.lost).filter((node) => node !== journal.node);
   if (flags.ssh !== false && !flags.follow) for (const node of others) peers.start(flags.ssh, node, command, report);
 
   // The node that has started the others concludes for them.
   if (flags.follow) return void (await handOver(host, journal));
 
+  // A step that waits for a manager to settle does not know which node it waits for.
+  const reminder = setTimeout(() => report(`This takes long. ${WITHOUT}`), LONG_RUN_MS);
   const finish = async (): Promise<Outcome> => {
     const last = await handOver(host, journal);
     await peers.ended();
@@ -171,7 +207,10 @@ async function run(
   };
   const outcome = await finish()
     .catch((error: unknown) => Promise.reject(withWayOn(error, isForward)))
-    .finally(() => peers.close());
+    .finally(() => {
+      clearTimeout(reminder);
+      peers.close();
+    });
   printOutcome(io, flags, host, outcome);
 }
 
@@ -189,7 +228,7 @@ async function awaitNodes(
     if (peers.failure !== undefined) throw peers.failure;
 
     if (nodes !== reported && nowMs() - startMs >= QUIET_WAIT_MS) {
-      report(`Waiting for ${nodes}. Unless it is running there, run: ${command}`);
+      report(`Waiting for ${nodes}. Unless it is running there, run: ${command}\n${WITHOUT}`);
       reported = nodes;
     }
     return false;
@@ -210,10 +249,10 @@ function withWayOn(error: unknown, isForward: boolean): unknown {
   const way = isForward
     ? `Run "systole migrate" again to resume, or "systole migrate back" to return.`
     : `Run "systole migrate back" again to resume.`;
-  return refused(known.code, known.message, [...known.details, way]);
+  return refused(known.code, known.message, [...known.details, way, ...(known.code === "timeout" ? [WITHOUT] : [])]);
 }
 
-function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name } }: Host, outcome: Outcome): void {
+function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name }, lost }: Host, outcome: Outcome): void {
   const leave = LEAVE_COMMANDS[name];
   if (outcome.state === "held") {
     const again =
@@ -223,6 +262,7 @@ function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name } }: Host
     const text = `${name} has the services, but stays in maintenance: nothing is monitored or fails over.`;
     throw refused("migration-held", text, [
       ...outcome.obstacles,
+      ...(lost.length === 0 ? [] : [recoveryAdvice(name, lost)]),
       `Correct this and run ${again}. To accept it: ${leave}`,
     ]);
   }

@@ -8,6 +8,7 @@ import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/e
 import { SystoleError } from "../../../os/errors.ts";
 import { md5Hex } from "../../../os/md5.ts";
 import { localZone } from "../../../os/time-zone.ts";
+import type { Cluster } from "../../../services/scheduler/compile/cluster.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { withoutPasswords } from "../convert/convert.ts";
 import { Draft } from "../convert/draft.ts";
@@ -71,9 +72,17 @@ function withoutMaintenance(cib: Element, epochMs: number): Element {
   return withChildren(cib, [...draft.cib.children, ...childrenNamed(cib, "status")]);
 }
 
-function servicesIn(cib: Element, epochMs: number): Services {
+function clusterIn(cib: Element, epochMs: number): Cluster {
   const nowEpochSeconds = Math.floor(epochMs / 1_000);
-  return readServices(readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone }));
+  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+}
+
+/** Failed operations are not carried over, so what only they hold back would happen. */
+function heldFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): Finding[] {
+  const held = instances.filter(({ facts }) => facts.some(({ failed }) => failed?.recovery === "block"));
+  if (held.length === 0) return [];
+  const text = `Has failed and is blocked: ${someNames(held.map(({ id }) => id))}. Systole would recover it. Repair it, and run "crm_resource --cleanup".`;
+  return [(wasInMaintenance ? difference : blocking)("failure-blocked", text)];
 }
 
 function lostServices(before: Services, after: Services): string[] {
@@ -132,18 +141,20 @@ export async function checkMigration(
   const { epochMs } = survey;
   const cib = withoutMaintenance(surveyedCib(survey), epochMs);
   const nodes = clusterNodes(cib).map(({ name }) => name);
-  const services = servicesIn(cib, epochMs);
+  const cluster = clusterIn(cib, epochMs);
+  const services = readServices(cluster);
   const input = failoverInput(survey, conversion, cib);
 
   const now: Trial = await tryPlans(cib, undefined, epochMs, planner);
   const findings = [...conversion.findings, ...now.findings, ...presentFindings(now, services, conversion)];
+  findings.push(...heldFindings(cluster, conversion));
   if (input !== undefined) findings.push(...behaviourDifferences(input));
 
   const losses: LossReport[] = [];
   for (const node of nodes.length > 1 ? nodes : []) {
     const trial: Trial = await tryPlans(cib, node, epochMs, planner);
     const verdict = input ? failoverVerdict(input, node) : { canFailOver: false, text: "The nodes are not known." };
-    const down = lostServices(services, servicesIn(trial.simulation.after, epochMs));
+    const down = lostServices(services, readServices(clusterIn(trial.simulation.after, epochMs)));
     losses.push({ node, ...verdict, down, ...shown(trial) });
 
     findings.push(...trial.findings);

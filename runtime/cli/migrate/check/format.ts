@@ -32,6 +32,13 @@ function lossLines(loss: LossReport): string[] {
   return [loss.text, ...comparisonLines(loss), ...down];
 }
 
+function outlook({ mode, losses }: CheckReport): string {
+  if (losses.length === 0) return "It has no other node to fail over to.";
+  const critical = losses.filter(({ canFailOver, down }) => !canFailOver || down.length > 0).map(({ node }) => node);
+  if (critical.length === 0) return `It will fail over ${MODES[mode]}.`;
+  return `Not every service survives the loss of ${critical.join(" or ")}: see above.`;
+}
+
 export function formatCheck(report: CheckReport, screen: RenderOptions = PLAIN): string {
   const section = (heading: string, items: readonly string[], tone: Tone = "bold"): string[] => {
     const bullets = items.flatMap((item) =>
@@ -45,7 +52,7 @@ export function formatCheck(report: CheckReport, screen: RenderOptions = PLAIN):
   const others = report.nodes.filter((node) => node !== report.node);
   const scope = `corosync.conf, the settings of sbd, secrets, agents and alert programs were read only on ${report.node}. Run this check on ${someNames(others)} too.`;
   const verdict = report.canMigrate
-    ? `The cluster can be migrated. It will fail over ${MODES[report.mode]}. Nothing was changed.`
+    ? `The cluster can be migrated. ${outlook(report)} Nothing was changed.`
     : "The cluster cannot be migrated yet. Nothing was changed.";
 
   const lines = [

@@ -28,12 +28,13 @@ export function ticketStateEdits(tickets: readonly CarriedTicket[]): CibEdit[] {
 }
 
 /** A node that misses the migration would return with Pacemaker, and run services that Systole runs too. */
-export function membershipFindings(cib: Element): Finding[] {
+export function membershipFindings(cib: Element, lost: readonly string[] = []): Finding[] {
   const leaving = transientAttributes(cib)
     .filter(({ name, value }) => (name === "shutdown" || name === "terminate") && !/^(0|false|)$/.test(value))
     .map(({ node }) => node);
   const absent = clusterNodes(cib)
     .map(({ name }) => name)
+    .filter((name) => !lost.includes(name))
     .filter((name) => findNodeState(cib, name)?.attributes["join"] !== "member" || leaving.includes(name));
 
   const findings: Finding[] = [];

@@ -7,7 +7,7 @@ import { carriedState } from "../../../client/cib/carried-state.ts";
 import { getSecret } from "../../../client/cluster/secrets.ts";
 import { setMaintenance as maintenanceChange } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
-import { writePacemakerSecret } from "../../../client/pacemaker-secrets.ts";
+import { pacemakerSecretFault, writePacemakerSecret } from "../../../client/pacemaker-secrets.ts";
 import { formatXml, parseXml } from "../../../compat/xml.ts";
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -19,7 +19,7 @@ import { writeOcfAgent } from "../../commands/export/ocf.ts";
 import { convertBack } from "../convert/back.ts";
 import { membershipFindings } from "../convert/state.ts";
 import { surveyedCib, surveyPacemaker } from "../source/survey.ts";
-import { blocking, type Finding } from "../types.ts";
+import { blocking, type CarriedSecret, type Finding } from "../types.ts";
 import { agentsById, copyAgentState } from "./agent-state.ts";
 import {
   isInMaintenance,
@@ -44,6 +44,8 @@ import {
 } from "./pacemaker.ts";
 import { pacemakerObstacles } from "./pacemaker-obstacles.ts";
 import { disableUnits, enableUnits, isPacemakerRunning, startFindings, startPacemaker } from "./pacemaker-stack.ts";
+import { survivors } from "./sequence.ts";
+import { sightingsIn } from "./sightings.ts";
 import { hasHold, type LocalNode, NODE_FILE } from "./systole.ts";
 import { hasUnit, systemctl, until } from "./units.ts";
 
@@ -55,6 +57,7 @@ const NOTHING: Snapshot = { bootId: "", digest: "", attributes: [], tickets: [],
 export async function checkBack(
   local: LocalNode,
   earlier: Journal | undefined,
+  lost: readonly string[],
 ): Promise<{ readonly journal: Journal; readonly findings: readonly Finding[] }> {
   if (earlier === undefined && local.config !== undefined) {
     const text = `Nothing was changed: this node has not come from Pacemaker with "systole migrate". Move the cluster by hand: see "migrate" in the manual.`;
@@ -81,7 +84,7 @@ export async function checkBack(
   const cib = await servicesCib(local, journal);
   const findings = [
     ...startFindings(survey.sbd.isRunning),
-    ...(cib === undefined ? [] : await findingsOf(cib, journal)),
+    ...(cib === undefined ? [] : await findingsOf(local, cib, journal, lost)),
   ];
   refuseBlocking(findings, "The cluster cannot return to Pacemaker yet. Nothing was changed.");
   return { journal, findings };
@@ -99,8 +102,13 @@ async function servicesCib(local: LocalNode, { forward }: Journal): Promise<Elem
   return resourceIds(cib).length > 0 ? cib : undefined;
 }
 
-async function findingsOf(cib: Element, { survey }: Journal): Promise<Finding[]> {
-  const { findings, agents } = convertBack(cib, survey);
+async function findingsOf(
+  local: LocalNode,
+  cib: Element,
+  { survey }: Journal,
+  lost: readonly string[],
+): Promise<Finding[]> {
+  const { findings, agents, secrets } = convertBack(cib, survey);
   const missing = agents.filter(
     (agent) => !existsSync(join(EXPORT_DIRECTORY, agent)) && !bundledFiles("resource-agent").has(agent),
   );
@@ -108,7 +116,8 @@ async function findingsOf(cib: Element, { survey }: Journal): Promise<Finding[]>
   const busy = "Pacemaker runs here, and has resources of its own. Stop it on all nodes.";
   return [
     ...findings,
-    ...membershipFindings(cib),
+    ...membershipFindings(cib, lost),
+    ...(await secretFindings(secrets, (name) => local.use((session) => getSecret(session, name)))),
     ...missing.map((agent) =>
       blocking(
         "agent-plugin",
@@ -119,7 +128,20 @@ async function findingsOf(cib: Element, { survey }: Journal): Promise<Finding[]>
   ];
 }
 
-export function systoleSource(local: LocalNode, journal: Journal): Source {
+export async function secretFindings(
+  secrets: readonly CarriedSecret[],
+  read: (name: string) => Promise<string>,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const name of new Set(secrets.map((secret) => secret.name))) {
+    const fault = pacemakerSecretFault(await read(name));
+    const text = `Pacemaker's files cannot hold the secret ${name}: ${fault}. Change it, or write its value in the parameter.`;
+    if (fault !== undefined) findings.push(blocking("secret-value", text));
+  }
+  return findings;
+}
+
+export function systoleSource(local: LocalNode, journal: Journal, lost: readonly string[]): Source {
   const { node, survey, forward } = journal;
   return {
     name: local.name,
@@ -132,12 +154,13 @@ export function systoleSource(local: LocalNode, journal: Journal): Source {
     },
     async freeze() {
       if ((await servicesCib(local, journal)) === undefined) {
-        const { bootId, attributes, tickets } = forward?.snapshot ?? NOTHING;
-        return { ...NOTHING, bootId, attributes, tickets };
+        const { bootId, attributes, tickets, sightings } = forward?.snapshot ?? NOTHING;
+        return { ...NOTHING, bootId, attributes, tickets, ...given({ sightings }) };
       }
 
+      await local.confirmOff(lost);
       await local.use((session) => maintenanceChange(session, true).apply({ reason: "return to Pacemaker" }));
-      const cib = await local.idleCib();
+      const cib = await local.idleCib(lost);
       const conversion = convertBack(cib, survey);
       refuseBlocking(conversion.findings, "The cluster has changed since the check, and cannot return now.");
       for (const secret of conversion.secrets)
@@ -176,8 +199,9 @@ function retire(directory: string, into: string): void {
   for (const changed of [into, directory]) syncDirectory(changed);
 }
 
-export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
-  const { survey, nodes, enabledUnits } = journal;
+export function pacemakerTarget(local: LocalNode, journal: Journal, lost: readonly string[]): Target {
+  const { survey, enabledUnits } = journal;
+  const nodes = survivors(journal, lost);
   const hasQuorumDevice = /^\s*device\s*\{/m.test(survey.corosyncConf);
   const start = async (): Promise<void> => {
     const isWatchdogFree = !(await local.isRunning()) || (await servicesCib(local, journal)) === undefined;
@@ -194,7 +218,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
     },
     start,
     arm: start,
-    carry: (snapshot) => carry(local, journal, snapshot),
+    carry: (snapshot) => carry(local, { node: journal.node, nodes }, snapshot),
     async load({ cibXml }) {
       const configuration = cibXml === undefined ? undefined : childNamed(parseXml(cibXml), "configuration");
       if (configuration === undefined) return;
@@ -214,6 +238,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
       return latest.wasInMaintenance || latest.isFinished ? "operator" : "handover";
     },
     obstacles: async () => pacemakerObstacles(await idleCib(nodes)),
+    sightings: async () => sightingsIn(await idleCib(nodes)),
     async leaveMaintenance() {
       await setMaintenance(false);
       await idleCib(nodes);
@@ -223,7 +248,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal): Target {
 
 async function carry(
   local: LocalNode,
-  { node, nodes }: Journal,
+  { node, nodes }: Pick<Journal, "node" | "nodes">,
   { cibXml, attributes, tickets }: Snapshot,
 ): Promise<void> {
   if (cibXml !== undefined) {

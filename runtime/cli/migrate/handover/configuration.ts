@@ -13,6 +13,7 @@ import { clusterNodes } from "../convert/state.ts";
 import { type CarriedSecret, type Finding, isBlocking } from "../types.ts";
 import type { Snapshot } from "./journal.ts";
 import type { Manager } from "./managers.ts";
+import { sightingsIn } from "./sightings.ts";
 
 /** The managers write these themselves, also in maintenance. */
 const BOOKKEEPING = /^(systole-|dc-version$|have-watchdog$|last-lrm-refresh$)/;
@@ -63,6 +64,7 @@ export function snapshotFor(node: string, cib: Element, converted: Converted): S
     attributes: own.map(({ name, value }) => ({ name, value })),
     tickets: [...converted.tickets],
     secrets: [...converted.secrets],
+    sightings: sightingsIn(cib),
   };
 }
 

@@ -1,5 +1,6 @@
 // The migration from Pacemaker to Systole on this node: its check, and the two managers in their roles.
 
+import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Change } from "../../../client/change/change.ts";
@@ -27,7 +28,7 @@ import { type CheckReport, checkMigration } from "../check/check.ts";
 import { convertSurvey } from "../convert/convert.ts";
 import { ticketStateEdits } from "../convert/state.ts";
 import { refreshSurvey, surveyedCib, surveyPacemaker } from "../source/survey.ts";
-import { blocking, type Choices, type Conversion, type Finding } from "../types.ts";
+import { blocking, type CarriedSecret, type Choices, type Conversion, type Finding } from "../types.ts";
 import { copyAgentState } from "./agent-state.ts";
 import { clusterKey, KEY_FILE } from "./cluster-key.ts";
 import {
@@ -50,6 +51,7 @@ import {
   stopFindings,
   stopPacemaker,
 } from "./pacemaker-stack.ts";
+import { sightingsIn } from "./sightings.ts";
 import { HOLD_ID, hasHold, type LocalNode, NODE_FILE } from "./systole.ts";
 import { systoleObstacles } from "./systole-obstacles.ts";
 import { enabledAmong, until } from "./units.ts";
@@ -75,8 +77,19 @@ export async function checkForward(
   refuseBlocking(ownFindings(nodeFile, conversion.cib), NOT_BEGUN);
 
   const { cluster, nodes, quorum, transport, detectionTimeoutMs } = nodeFile;
-  const key = keyFingerprint(clusterKey(survey.corosyncConf));
-  const shared = [key, cluster, nodes, quorum, transport, detectionTimeoutMs, conversion.mode, choices.stateless];
+  const key = clusterKey(survey.corosyncConf);
+  const secrets = await secretsDigest(key, conversion.secrets);
+  const shared = [
+    keyFingerprint(key),
+    secrets,
+    cluster,
+    nodes,
+    quorum,
+    transport,
+    detectionTimeoutMs,
+    conversion.mode,
+    choices.stateless,
+  ];
   const journal: Journal = {
     direction: "forward",
     done: "checked",
@@ -88,6 +101,16 @@ export async function checkForward(
     enabledUnits: await enabledAmong(STACK_UNITS),
   };
   return { journal, report };
+}
+
+/** Pacemaker has a file on each node, and Systole one value. Keyed, because the agreement is announced. */
+export async function secretsDigest(
+  key: Uint8Array,
+  secrets: readonly CarriedSecret[],
+  directory?: string,
+): Promise<string> {
+  const values = await Promise.all(secrets.map((secret) => readPacemakerSecret(secret, directory)));
+  return createHmac("sha256", key).update(JSON.stringify(values)).digest("hex");
 }
 
 function nodeFileOf({ nodeFile, findings }: Conversion): ConfigFile {
@@ -137,7 +160,12 @@ export function pacemakerSource({ survey, node, nodes }: Journal, choices: Choic
   };
 }
 
-export function systoleTarget(local: LocalNode, { survey, node }: Journal, choices: Choices): Target {
+export function systoleTarget(
+  local: LocalNode,
+  { survey, node }: Journal,
+  choices: Choices,
+  lost: readonly string[],
+): Target {
   return {
     name: local.name,
     async publish(position) {
@@ -159,7 +187,8 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
     // A node opens the watchdog when its configuration asks for that.
     arm: async () => {},
     async carry(snapshot) {
-      await local.idleCib();
+      await local.confirmOff(lost);
+      await local.idleCib(lost);
       copyAgentState(cibOf(snapshot), local.stateDirectory, "Systole");
       await local.use(async (session) => {
         for (const { name, value } of snapshot.attributes) await setTransientAttribute(session, node, name, value);
@@ -167,7 +196,8 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
       });
     },
     async load(snapshot, wasInMaintenance) {
-      await local.idleCib();
+      await local.confirmOff(lost);
+      await local.idleCib(lost);
       await local.use((session) => load(session, snapshot, wasInMaintenance));
     },
     async hasLoaded(snapshot) {
@@ -180,7 +210,11 @@ export function systoleTarget(local: LocalNode, { survey, node }: Journal, choic
       if (!isInMaintenance(cib)) return "none";
       return hasHold(cib) ? "handover" : "operator";
     },
-    obstacles: () => systoleObstacles(local),
+    async obstacles() {
+      await local.confirmOff(lost);
+      return systoleObstacles(local, lost);
+    },
+    sightings: async () => sightingsIn(await local.cib()),
     async leaveMaintenance() {
       await local.use(async (session) =>
         (await maintenanceChange(session, false).apply({ reason: "migration" })).settled(),

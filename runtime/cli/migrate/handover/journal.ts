@@ -26,6 +26,12 @@ export const STEPS = [
 ] as const;
 export type Step = (typeof STEPS)[number];
 
+const sightingSchema = Type.Object({
+  service: Type.String(),
+  node: Type.String(),
+  state: Type.Enum(["running", "promoted", "failed"]),
+});
+
 const snapshotSchema = Type.Object({
   /** Attributes and tickets describe services of this boot. */
   bootId: Type.String(),
@@ -37,13 +43,15 @@ const snapshotSchema = Type.Object({
   attributes: Type.Array(Type.Object({ name: Type.String(), value: Type.String() })),
   tickets: Type.Array(Type.Object({ id: Type.String(), attributes: Type.Record(Type.String(), Type.String()) })),
   secrets: Type.Array(Type.Object({ name: Type.String(), resource: Type.String(), parameter: Type.String() })),
+  /** What the old manager saw, on all nodes. Absent if the services have never left the new one. */
+  sightings: Type.Optional(Type.Array(sightingSchema)),
 });
 
 const journalSchema = Type.Object({
   direction: Type.Enum(["forward", "back"]),
   done: Type.Enum([...STEPS]),
   node: Type.String(),
-  /** The first one loads the configuration. */
+  /** The first one that is not lost loads the configuration. */
   nodes: Type.Array(Type.String()),
   /** A digest of what must be the same on all nodes. */
   agreement: Type.String(),
@@ -68,6 +76,7 @@ const journalSchema = Type.Object({
   isFinished: Type.Optional(Type.Boolean()),
 });
 
+export type Sighting = Static<typeof sightingSchema>;
 export type Snapshot = Static<typeof snapshotSchema>;
 export type Journal = Static<typeof journalSchema>;
 export type Direction = Journal["direction"];

@@ -1,6 +1,6 @@
 // The two cluster managers of a handover, as one node sees them. Every method may be called again after an interruption.
 
-import type { Journal, Snapshot } from "./journal.ts";
+import type { Journal, Sighting, Snapshot } from "./journal.ts";
 
 /** The node attribute in which each node announces how far it is. */
 export const POSITION_ATTRIBUTE = "systole-migration";
@@ -47,8 +47,9 @@ export interface Target extends Manager {
   withdraw(): Promise<void>;
   /** Who has put it in maintenance. */
   maintenance(journal: Journal): Promise<"none" | "handover" | "operator">;
-  /** The reasons not to leave maintenance, a sentence each. */
+  /** Its own reasons not to leave maintenance, a sentence each. Waits for its probes. */
   obstacles(): Promise<readonly string[]>;
+  sightings(): Promise<readonly Sighting[]>;
   leaveMaintenance(): Promise<void>;
 }
 
@@ -56,6 +57,8 @@ export interface Target extends Manager {
 export interface Host {
   readonly source: Source;
   readonly target: Target;
+  /** The nodes that the operator has confirmed to be off, for this run only. Sorted. */
+  readonly lost: readonly string[];
   bootId(): string;
   save(journal: Journal): void;
   /** Polls until `missing` is empty. @throws SystoleError if that takes too long */

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { hasReached, type Journal, type Snapshot, STEPS, type Step } from "./journal.ts";
 import type { Host } from "./managers.ts";
+import { sightingDifferences } from "./sightings.ts";
 
 export type Outcome =
   | { readonly state: "finished" | "kept-in-maintenance" }
@@ -46,9 +47,9 @@ const SPECS: Readonly<Record<Exclude<Step, "checked">, StepSpec>> = {
   },
   released: { run: ({ source }) => source.release() },
   loaded: {
-    async run({ target }, journal) {
+    async run({ target, lost }, journal) {
       const snapshot = snapshotOf(journal);
-      if (journal.node !== journal.nodes[0] || (await target.hasLoaded(snapshot))) return;
+      if (journal.node !== survivors(journal, lost)[0] || (await target.hasLoaded(snapshot))) return;
       await target.load(snapshot, journal.wasInMaintenance === true);
     },
   },
@@ -81,7 +82,7 @@ export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
 
   if (await isHeld()) {
     host.report(`Checking what ${target.name} would do without maintenance.`);
-    const obstacles = await target.obstacles();
+    const obstacles = [...(await target.obstacles()), ...(await oversights(host, journal))];
     // Another node may have concluded meanwhile.
     const isStillHeld = await isHeld();
     if (isStillHeld && obstacles.length > 0) return { state: "held", obstacles };
@@ -92,14 +93,28 @@ export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
   return { state: (await target.maintenance(journal)) === "none" ? "finished" : "kept-in-maintenance" };
 }
 
+/** A plan does not show these: a manager plans nothing for a service that it cannot probe, or may not start. */
+async function oversights({ target, lost }: Host, journal: Journal): Promise<string[]> {
+  const before = snapshotOf(journal).sightings?.filter(({ node }) => !lost.includes(node));
+  return before === undefined ? [] : sightingDifferences(before, await target.sightings());
+}
+
+export function survivors({ nodes }: Journal, lost: readonly string[]): string[] {
+  return nodes.filter((node) => !lost.includes(node));
+}
+
 function snapshotOf({ snapshot }: Journal): Snapshot {
   assert.ok(snapshot !== undefined, "the step frozen takes the snapshot");
   return snapshot;
 }
 
 /** Announces this node's position, and returns the nodes that are behind it. A manager that restarts forgets the positions. */
-async function missingNodes({ source, target }: Host, journal: Journal): Promise<string[]> {
-  const { direction, agreement, done, node, nodes } = journal;
+async function missingNodes({ source, target, lost }: Host, journal: Journal): Promise<string[]> {
+  const { direction, done, node } = journal;
+  const nodes = survivors(journal, lost);
+  const agreement = [journal.agreement, ...lost].join();
+  // A lone node may lack the quorum to announce anything.
+  if (nodes.length === 1) return [];
   if (hasReached(done, "released") && (await target.hasLoaded(snapshotOf(journal)))) return [];
 
   const own = [direction, agreement, done].join("/");
@@ -117,6 +132,8 @@ async function missingNodes({ source, target }: Host, journal: Journal): Promise
     if (steps.some((step) => hasReached(step, done))) return [];
 
     const differs = name !== node && alike.length > 0 && steps.length === 0;
-    return differs ? `${name} (it has other options, another corosync.conf or another key)` : name;
+    return differs
+      ? `${name} (it has other options, another corosync.conf, another key or other values of lrm:// secrets)`
+      : name;
   });
 }

@@ -22,11 +22,11 @@ const PAUSE_MS = 3_000;
 const FAULTS: ReadonlySet<string> = new Set(["not-fenced", "no-quorum", "preflight"]);
 const UNVERIFIED: ReadonlySet<string> = new Set(["device-unread", "arbiter-unasked"]);
 
-export async function systoleObstacles(node: LocalNode): Promise<string[]> {
+export async function systoleObstacles(node: LocalNode, lost: readonly string[]): Promise<string[]> {
   const { cib, failure } = await until("Systole has not probed the services on all nodes", async () => {
     const status = await node.use(readStatus);
     const now = await node.cib();
-    if (isIdle(status) && !hasProbes(now)) return { cib: now, failure: undefined };
+    if (isIdle(status, lost) && !hasProbes(now)) return { cib: now, failure: undefined };
 
     // The probes wait for an unfencing, which is retried for ever.
     const failure = status.fencingHistory.slice(-1).find(({ state }) => state === "failed");

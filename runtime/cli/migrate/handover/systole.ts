@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type LaunchOptions, startNode } from "../../../client/cluster/launch.ts";
 import { connectApi } from "../../../client/connection.ts";
+import { confirmFenced } from "../../../client/fencing.ts";
 import { setTransientAttribute } from "../../../client/nodes/nodes.ts";
 import { readStatus } from "../../../client/read-status.ts";
 import { createSession, queryCib, type Session } from "../../../client/session.ts";
@@ -24,13 +25,11 @@ export function hasHold(part: Element): boolean {
   return part.attributes["id"] === HOLD_ID || part.children.some(hasHold);
 }
 
-function isProbed({ unprobedOn, members }: ResourceStatus): boolean {
-  return unprobedOn === undefined && members.every(isProbed);
-}
-
-/** All nodes are online, every resource is probed, and no action is pending. */
-export function isIdle({ quorum, transition, nodes, resources }: ClusterStatus): boolean {
-  const isComplete = quorum.primary && nodes.every(({ state }) => state === "online");
+/** All nodes but the lost ones are online, every resource is probed, and no action is pending. */
+export function isIdle({ quorum, transition, nodes, resources }: ClusterStatus, lost: readonly string[]): boolean {
+  const isProbed = ({ unprobedOn, members }: ResourceStatus): boolean =>
+    (unprobedOn === undefined || lost.includes(unprobedOn)) && members.every(isProbed);
+  const isComplete = quorum.primary && nodes.every(({ name, state }) => state === "online" || lost.includes(name));
   return isComplete && transition === undefined && resources.every(isProbed);
 }
 
@@ -83,9 +82,14 @@ export class LocalNode implements Manager {
     return this.use(async (session) => (await queryCib(session)).cib);
   }
 
-  async idleCib(): Promise<Element> {
-    await until("Systole has not become idle with all nodes online", () =>
-      this.attempt(async (session) => isIdle(await readStatus(session))),
+  /** Passes the operator's confirmation on. Without it, one of two nodes cannot change the configuration. */
+  async confirmOff(lost: readonly string[]): Promise<void> {
+    for (const node of lost) await this.use((session) => confirmFenced(session, node));
+  }
+
+  async idleCib(lost: readonly string[]): Promise<Element> {
+    await until("Systole has not become idle with quorum and all nodes online", () =>
+      this.attempt(async (session) => isIdle(await readStatus(session), lost)),
     );
     return this.cib();
   }

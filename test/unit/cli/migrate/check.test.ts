@@ -86,6 +86,17 @@ test("a pinned service is named, and does not block", async () => {
   const ban = (node: string) => `<rsc_location id="l-${node}" rsc="web" node="${node}" score="-INFINITY"/>`;
   const report = await check({ ...SITE, constraints: ban("n1") + ban("n3") });
   assert.deepEqual([report.canMigrate, report.losses.map(({ down }) => down)], [true, [[], ["web"], []]]);
+  assert.doesNotMatch(formatCheck(report), /will\s+fail\s+over/);
+  assert.match(formatCheck(await check(SITE)), /will\s+fail\s+over/);
+});
+
+test("a service that a failure has blocked blocks the migration", async () => {
+  const operations = '<operations><op id="o" name="monitor" interval="0" on-fail="block"/></operations>';
+  const survey = surveyOf({ ...SITE, resources: SWITCH + primitive("web", "ocf:heartbeat:apache", {}, operations) });
+  const cibXml = survey.cibXml.replace(/(id="web_last_0"[^>]*)rc-code="0"/, '$1rc-code="1"');
+  const failed = { ...survey, cibXml };
+
+  assert.deepEqual(blockers(await checkMigration(failed, await convert(failed), planner())), ["failure-blocked"]);
 });
 
 test("a fail count keeps a service away without the failed operation in the history", async () => {

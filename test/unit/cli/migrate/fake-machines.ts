@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import type { Journal } from "../../../../runtime/cli/migrate/handover/journal.ts";
+import type { Journal, Sighting } from "../../../../runtime/cli/migrate/handover/journal.ts";
 import type { Host, Manager, Source, Target } from "../../../../runtime/cli/migrate/handover/managers.ts";
 import { conclude, handOver, type Outcome } from "../../../../runtime/cli/migrate/handover/sequence.ts";
 
@@ -63,19 +63,26 @@ export class FakeMachine {
 }
 
 export class FakeCluster {
-  readonly machines: readonly FakeMachine[];
+  machines: readonly FakeMachine[];
   isOldInMaintenance = false;
   /** Without services, or who has put the new manager in maintenance. */
   newState: "empty" | "handover" | "operator" | "none" = "empty";
   obstacles: readonly string[] = [];
+  oldSightings: Sighting[] = [];
+  newSightings: Sighting[] = [];
 
   constructor(names: readonly string[]) {
     this.machines = names.map((name) => new FakeMachine(name, names));
   }
 
+  powerOff(machine: FakeMachine): void {
+    this.machines = this.machines.filter((one) => one !== machine);
+  }
+
   /** The command on one machine. */
-  async run(machine: FakeMachine): Promise<Outcome> {
+  async run(machine: FakeMachine, lost: readonly string[] = []): Promise<Outcome> {
     const host: Host = {
+      lost,
       source: this.#source(machine),
       target: this.#target(machine),
       bootId: () => `${machine.boot}`,
@@ -119,6 +126,7 @@ export class FakeCluster {
           attributes: [{ name: "score", value: "1" }],
           tickets: [],
           secrets: [],
+          sightings: this.oldSightings,
         };
       },
       confirmFrozen: async () => assert.ok(this.isOldInMaintenance, "a stop would stop the services"),
@@ -172,6 +180,7 @@ export class FakeCluster {
       withdraw: () => change(() => Object.assign(machine.new, { position: undefined })),
       maintenance: async () => (this.newState === "empty" ? assert.fail("nothing is loaded") : this.newState),
       obstacles: async () => this.obstacles,
+      sightings: async () => this.newSightings,
       leaveMaintenance: () => change(() => Object.assign(this, { newState: "none" })),
     };
   }

@@ -1,13 +1,22 @@
 // Tests the steps of a handover against fake machines, and its judgements of CIBs and plans.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { flagsOf, wordsOf } from "../../../../runtime/cli/commands/migrate/words.ts";
+import { secretFindings } from "../../../../runtime/cli/migrate/handover/back.ts";
 import { requireFrozen, snapshotFor } from "../../../../runtime/cli/migrate/handover/configuration.ts";
+import { secretsDigest } from "../../../../runtime/cli/migrate/handover/forward.ts";
+import type { Sighting } from "../../../../runtime/cli/migrate/handover/journal.ts";
+import { requireDispensable } from "../../../../runtime/cli/migrate/handover/lost-nodes.ts";
 import { plannedActions } from "../../../../runtime/cli/migrate/handover/pacemaker-obstacles.ts";
+import { sightingsIn } from "../../../../runtime/cli/migrate/handover/sightings.ts";
 import { touchedServices } from "../../../../runtime/cli/migrate/handover/systole-obstacles.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
-import { FakeCluster, type FakeMachine, Interruption, Stuck } from "./fake-machines.ts";
+import { writePacemakerSecret } from "../../../../runtime/client/pacemaker-secrets.ts";
+import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { FakeCluster, FakeMachine, Interruption, Stuck } from "./fake-machines.ts";
 
 const NAMES = ["n1", "n2", "n3"];
 
@@ -98,6 +107,89 @@ test("an obstacle holds the cluster in maintenance, until the command runs again
   assert.equal(cluster.newState, "none");
 });
 
+test("maintenance ends only if the new manager sees what the old one ran, and no new failure", async () => {
+  const db = (node: string, state: Sighting["state"]): Sighting => ({ service: "db", node, state });
+  const stateWith = async (...now: Sighting[]) => {
+    const cluster = new FakeCluster(NAMES);
+    cluster.oldSightings = [db("n1", "promoted"), db("n3", "failed")];
+    cluster.newSightings = now;
+    await runAll(cluster);
+    return cluster.newState;
+  };
+
+  assert.equal(await stateWith(db("n1", "promoted")), "none");
+  assert.equal(await stateWith(db("n1", "promoted"), db("n3", "failed")), "none");
+  assert.equal(await stateWith(), "handover");
+  assert.equal(await stateWith(db("n1", "running")), "handover");
+  assert.equal(await stateWith(db("n2", "promoted")), "handover");
+  assert.equal(await stateWith(db("n1", "promoted"), db("n2", "failed")), "handover");
+});
+
+test("the survivors finish without a node that has died before or after any change", async () => {
+  for (const names of [NAMES, NAMES.slice(1)]) {
+    let fuse = 1;
+    for (let hasDied = true; hasDied; fuse += 1) {
+      const cluster = new FakeCluster(names);
+      const [victim] = cluster.machines;
+      assert.ok(victim);
+      const { node } = victim.journal;
+      cluster.oldSightings = [{ service: "db", node, state: "running" }];
+      victim.fuse = fuse;
+
+      hasDied = false;
+      const die = (error: unknown) => {
+        if (error instanceof Stuck) return;
+        if (!(error instanceof Interruption)) throw error;
+        hasDied = true;
+        cluster.powerOff(victim);
+      };
+      await Promise.all(cluster.machines.map((machine) => cluster.run(machine).catch(die)));
+      if (hasDied) await Promise.all(cluster.machines.map((machine) => cluster.run(machine, [node])));
+
+      assert.equal(cluster.newState, hasDied ? "none" : "handover", `fuse ${fuse}`);
+    }
+    assert.ok(fuse > 30, "it died at every change");
+  }
+});
+
+test("only another node that is offline can be left out, and all survivors must name it", async () => {
+  const { journal } = new FakeMachine("n1", NAMES);
+  const frozen = { ...journal, done: "frozen" } as const;
+  requireDispensable(["n3"], frozen, ["n1", "n2"]);
+  requireDispensable(["n3"], { ...journal, direction: "back" }, []);
+  for (const node of ["n1", "n4"]) assert.throws(() => requireDispensable([node], frozen, []), { code: "usage" });
+  assert.throws(() => requireDispensable(["n3"], frozen, ["n3"]), { code: "migration-blocked" });
+  assert.throws(() => requireDispensable(["n3"], journal, []), { code: "migration-blocked" });
+
+  const cluster = new FakeCluster(NAMES);
+  await Promise.all(cluster.machines.map((one, at) => assert.rejects(cluster.run(one, at === 0 ? ["n3"] : []), Stuck)));
+  assert.ok(cluster.machines.every(({ isInstalled }) => !isInstalled));
+});
+
+const SECRET = { name: "db.password", resource: "db", parameter: "password" };
+
+test("nodes agree only if their files have the same secrets", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const digestWith = async (value: string, key = 1) => {
+    await writePacemakerSecret(SECRET, value, directory);
+    return secretsDigest(Uint8Array.of(key), [SECRET], directory);
+  };
+
+  const first = await digestWith("one");
+  assert.equal(await digestWith("one"), first);
+  assert.notEqual(await digestWith("other"), first);
+  assert.notEqual(await digestWith("one", 2), first);
+});
+
+test("a secret that Pacemaker would read differently blocks the return", async () => {
+  const codes = async (value: string) => (await secretFindings([SECRET], async () => value)).map(({ code }) => code);
+
+  for (const value of ["k ", "k\t", "a\nb", "", "é".repeat(128)])
+    assert.deepEqual(await codes(value), ["secret-value"]);
+  for (const value of [" a b", "k".repeat(254)]) assert.deepEqual(await codes(value), []);
+});
+
 /** The digest of an operation without parameters. */
 const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 
@@ -119,6 +211,21 @@ function cibWith(properties: Record<string, string>, ticket = "") {
 <lrm_resource ${app}>${probe("app", 0)}</lrm_resource><lrm_resource ${power}>${probe("power", 7)}</lrm_resource>
 </lrm_resources></lrm></node_state><tickets>${ticket}</tickets></status></cib>`);
 }
+
+test("a probe shows a service as running, stopped or failed, also in maintenance", () => {
+  const xml = formatXml(cibWith({ "maintenance-mode": "true" }));
+  const statesAfter = (code: number) =>
+    sightingsIn(parseXml(xml.replace(`rc-code="0"`, `rc-code="${code}"`))).map(({ state }) => state);
+
+  assert.deepEqual([0, 7, 1, 2, 5, 6].map(statesAfter), [
+    ["running"],
+    [],
+    ["failed"],
+    ["failed"],
+    ["failed"],
+    ["failed"],
+  ]);
+});
 
 test("the old manager is not stopped after it has left maintenance, or after an operator's change", () => {
   const frozen = { "maintenance-mode": "true" };

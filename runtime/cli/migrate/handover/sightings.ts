@@ -1,0 +1,38 @@
+// What a manager sees of each service on each node, and where the new manager sees something else than the old one did.
+
+import { readServices, serviceId } from "../../../client/what-if/services.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { md5Hex } from "../../../os/md5.ts";
+import { localZone } from "../../../os/time-zone.ts";
+import { readCluster } from "../../../services/scheduler/read.ts";
+import type { Sighting } from "./journal.ts";
+
+/** A service that is cleanly stopped on a node has none. */
+export function sightingsIn(cib: Element): Sighting[] {
+  const nowEpochSeconds = Math.floor(Date.now() / 1_000);
+  const cluster = readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+  const services = readServices(cluster);
+
+  const healthy = [...services.values()].flatMap(({ id, running, promoted }) =>
+    [...running].map((node): Sighting => ({ service: id, node, state: promoted.has(node) ? "promoted" : "running" })),
+  );
+  const failures = cluster.instances.flatMap(({ id, facts }) =>
+    facts
+      .filter(({ failed, unusable, excludes }) => (failed ?? unusable ?? excludes) !== undefined)
+      .map(({ node }): Sighting => ({ service: serviceId(services, id), node: node.name, state: "failed" })),
+  );
+  return [...healthy, ...failures.filter(({ service }) => services.has(service))];
+}
+
+/** A sentence each. A failure that the old manager had too, such as an agent that one node lacks, is no difference. */
+export function sightingDifferences(before: readonly Sighting[], now: readonly Sighting[]): string[] {
+  const isAmong = (all: readonly Sighting[], one: Sighting) =>
+    all.some(({ service, node, state }) => service === one.service && node === one.node && state === one.state);
+
+  const missed = before.filter((one) => one.state !== "failed" && !isAmong(now, one));
+  const failed = now.filter((one) => one.state === "failed" && !isAmong(before, one));
+  return [
+    ...missed.map(({ service, node, state }) => `${service} was ${state} on ${node}, but is not seen so now.`),
+    ...failed.map(({ service, node }) => `The probe of ${service} has failed on ${node}.`),
+  ];
+}
