@@ -19,6 +19,7 @@ const PLAIN: Agents = {
   dummy: {},
   process: { program: "/bin/sleep", arguments: "3000" },
   ping: { hosts: "127.0.0.1" },
+  "script-check": { command: "true", attribute: "up" },
   filesystem: { device: "tmpfs", directory: "/run/mounted", type: "tmpfs" },
   "ip-address": { address: "10.77.0.80/24", device: "eth0" },
   nginx: { configuration: "/run/nginx.conf" },
@@ -123,7 +124,7 @@ test("services restart after a crash, and fail over when their node dies", { ski
   await runs("n2");
   await until("n2", page, /^n2$/);
   await until("n2", "findmnt /run/mounted", /tmpfs/);
-  await until("n2", "attrd_updater --query --name pingd", /value="1"/);
+  for (const name of ["pingd", "up"]) await until("n2", `attrd_updater --query --name ${name}`, /value="1"/);
 });
 
 test("replicas restart, are promoted with the data when the primary's node dies, and the old primary rejoins as a replica", {
