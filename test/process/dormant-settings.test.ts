@@ -7,7 +7,7 @@ import { releaseMissing, releaseProgram } from "../releases.ts";
 
 const ACTIVATE = ["property", "set", "shutdown-lock", "true"];
 
-test("shutdown-lock of an earlier release holds no service until it is set anew", {
+test("shutdown-lock of an earlier release holds no service until it is set again", {
   skip: releaseMissing("7e4af94"),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });

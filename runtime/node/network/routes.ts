@@ -102,7 +102,7 @@ export class Routes {
     return all.filter((link) => !this.#locals.some((local) => isUp(link, local)));
   }
 
-  /** Sends one copy on each route. Each is encrypted anew, or the receiver would take it for a replay. */
+  /** Sends one copy on each route. Each is encrypted again, or the receiver would take it for a replay. */
   send(node: number, link: number, encrypt: () => Uint8Array, includesRetired: boolean): void {
     const remotes = this.#remotes.get(node) ?? [];
     const isPlain = remotes.length === 1 && this.#locals.length === 1;

@@ -1,4 +1,4 @@
-// Tests that a setting which an earlier release ignored stays dormant after the upgrade, until it is set anew.
+// Tests that a setting which an earlier release ignored stays dormant after the upgrade, until it is set again.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -78,7 +78,7 @@ test("A watchdog timeout that had an effect beside a device or have-watchdog is 
   for (const cib of [withDevice, withFlag, withoutDevice]) assert.equal(read(cib).watchdogsFence, true);
 });
 
-test("After the upgrade, the watchdog property arms the watchdogs as before, and starts nothing until it is set anew", async () => {
+test("After the upgrade, the watchdog property arms the watchdogs as before, and starts nothing until it is set again", async () => {
   const cluster = await Machines.start({ properties: { ...FORMED, "stonith-watchdog-timeout": "20s" }, devices: "" });
   assert.deepEqual([cluster.armed.length, cluster.hosts], [3, []]);
 
