@@ -6,7 +6,7 @@ import { LEVEL_5_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
 import { activatedSettings, withActivations } from "../model/records/activation.ts";
 import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
-import type { Operation } from "./messages.ts";
+import type { Operation } from "./operation.ts";
 import { refusedByUnfencedMode } from "./unfenced.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */

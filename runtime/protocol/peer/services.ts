@@ -7,13 +7,8 @@ import { INFINITY } from "../../model/values/score.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { MAX_FENCE_HISTORY } from "../../services/fencer/records.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
-import type {
-  ClusterEvent,
-  OperationResult,
-  RequestOutcome,
-  ServiceMessage,
-  ServiceRequest,
-} from "../../services/messages.ts";
+import type { ClusterEvent, RequestOutcome, ServiceMessage, ServiceRequest } from "../../services/messages.ts";
+import type { OperationResult } from "../../services/operation.ts";
 import { rosterMessageSchema, rosterRequestSchema } from "../../services/roster/contract.ts";
 import { cibName, count, id, incarnation, nodeId, refusalCode, text, value } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";

@@ -18,8 +18,8 @@ import { isBookkeeping } from "../../model/records/resource-report.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attribute-changes.ts";
 import { Degradations } from "./degradations.ts";
 import {

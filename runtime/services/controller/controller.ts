@@ -17,7 +17,8 @@ import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
-import type { ClusterEvent, Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
 import {

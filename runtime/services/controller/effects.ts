@@ -12,7 +12,6 @@ import type { FenceOrder, FenceRecord } from "../fencer/types.ts";
 import type {
   ClusterEvent,
   DisturbingPlan,
-  OperationResult,
   OwnEvent,
   Plan,
   PlanRequest,
@@ -20,6 +19,7 @@ import type {
   ServiceMessage,
 } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import type { OperationResult } from "../operation.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";

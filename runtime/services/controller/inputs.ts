@@ -5,7 +5,8 @@ import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
 
 export type ControllerInput =
   | Tick

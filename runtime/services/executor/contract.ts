@@ -4,7 +4,7 @@ import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
-import type { Diagnosis, Operation, OperationResult, Recheck } from "../messages.ts";
+import type { Diagnosis, Operation, OperationResult, Recheck } from "../operation.ts";
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
 

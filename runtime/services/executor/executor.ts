@@ -11,7 +11,7 @@ import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import type { Operation, OperationResult } from "../messages.ts";
+import type { Operation, OperationResult } from "../operation.ts";
 import { identityIn, recordElement } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";

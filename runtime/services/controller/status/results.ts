@@ -14,7 +14,7 @@ import {
   type OperationDigest,
   recordResult,
 } from "../../executor/history.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
 import { withdrawalEdits } from "../../start-records/reported.ts";
 import { historyOf, historyPath } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";

@@ -7,7 +7,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { isNative } from "../../executor/ocf.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction } from "../../transition.ts";
 import { activeResources } from "../status/history.ts";
 import { isDown } from "../status/node-states.ts";

@@ -4,7 +4,7 @@
 // later plan would use the parameters of a changed resource, and none for a deleted one.
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
-import type { Operation } from "../../messages.ts";
+import type { Operation } from "../../operation.ts";
 import { type ControllerContext, nodeNamed } from "../effects.ts";
 import { operationOf } from "./operations.ts";
 import { inheritedOperation, type PendingOperation, type PendingOperations } from "./pending-operations.ts";

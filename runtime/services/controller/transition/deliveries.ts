@@ -1,8 +1,8 @@
 // Withholds an operation that a member of an earlier release would drop. It leaves no result, so nothing is recovered and nobody is fenced; the actions that
 // depend on it wait for the upgrade of that member.
 
-import type { Operation } from "../../messages.ts";
 import { canReceive } from "../../older-members.ts";
+import type { Operation } from "../../operation.ts";
 import type { ControllerContext } from "../effects.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 

@@ -12,7 +12,7 @@ import { propertiesIn } from "../../../model/cib/properties.ts";
 import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf, nodeName, nodeNamed } from "../effects.ts";
 import { isConfigured } from "../maintenance/kept-services.ts";

@@ -3,7 +3,7 @@
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Operation, OperationResult } from "../../operation.ts";
 
 /** Delay after the second failure. */
 export const RETRY_FIRST_MS = 250;

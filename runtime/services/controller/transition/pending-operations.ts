@@ -2,7 +2,7 @@
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";

@@ -3,7 +3,7 @@
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
