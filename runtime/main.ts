@@ -443,7 +443,7 @@ async function assemble(
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });
-  const clusterSecrets = startSecretService({ self, host, machine, plugins, files });
+  const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
   closers.push(clusterSecrets.close);
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
   const recorder = await openRecorder({ config, host, log, secrets, history });

@@ -9,11 +9,14 @@ import { didYouMean } from "../../model/nearest.ts";
 import {
   MAX_SECRET_BYTES,
   MAX_SECRETS,
+  remoteKeyName,
+  remoteKeyRecords,
   SECRET_REQUEST,
   SECRETS_FEATURE_LEVEL,
   secretRecordEdit,
   secretRecords,
   secretUsers,
+  storedRecords,
 } from "../../model/records/cluster-secrets.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
@@ -65,15 +68,9 @@ export class SecretOperations {
     if (Buffer.byteLength(value) > MAX_SECRET_BYTES)
       throw new SystoleError("too-large", `The value has more than ${MAX_SECRET_BYTES} bytes. Nothing was changed.`);
 
-    const version = await this.#commit(who, `The secret ${name} has a new value.`, async (cib) => {
-      const records = secretRecords(cib);
-      if (records.size >= MAX_SECRETS && !records.has(name))
-        throw new SystoleError("too-large", `The cluster has ${MAX_SECRETS} secrets, which is the limit. Delete one.`);
-
-      const revision = randomBytes(16).toString("hex");
-      await this.#stage({ name, revision, base: configurationVersion(cib), value });
-      return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
-    });
+    const version = await this.#commit(who, `The secret ${name} has a new value.`, (cib) =>
+      this.#store(cib, name, value),
+    );
 
     return confirmations(await this.#collectHoldings(version), ({ current }) => current.includes(name));
   }
@@ -112,17 +109,45 @@ export class SecretOperations {
     return { secrets, hasQuorum: standing?.primary === true };
   }
 
-  /** The edit applies to exactly the configuration that `prepare` has seen. */
-  #commit(who: string, why: string, prepare: (cib: Element) => Promise<CibEdit>): Promise<CibVersion> {
+  /** `keepsExisting`: a key that the node already has stays. @throws SystoleError as `set` */
+  async setRemoteKey(who: string, node: string, value: string, keepsExisting: boolean): Promise<void> {
+    await this.#commit(who, `The remote node ${node} has a new key.`, async (cib) =>
+      keepsExisting && remoteKeyRecords(cib).has(node) ? undefined : this.#store(cib, remoteKeyName(node), value),
+    );
+  }
+
+  /** Does nothing if the node has no key. @throws SystoleError `no-quorum`, `node-too-old`, `stale`, `unknown` */
+  async deleteRemoteKey(who: string, node: string): Promise<void> {
+    await this.#commit(who, `The key of the remote node ${node} is revoked.`, async (cib) =>
+      remoteKeyRecords(cib).has(node) ? secretRecordEdit(cib, remoteKeyName(node), undefined) : undefined,
+    );
+  }
+
+  /** Stages the value, and returns the edit that makes it current. */
+  async #store(cib: Element, name: string, value: string): Promise<CibEdit> {
+    const records = storedRecords(cib);
+    if (records.size >= MAX_SECRETS && !records.has(name)) {
+      const text = `The cluster has ${MAX_SECRETS} secrets and keys of remote nodes, which is the limit. Delete one.`;
+      throw new SystoleError("too-large", text);
+    }
+
+    const revision = randomBytes(16).toString("hex");
+    await this.#stage({ name, revision, base: configurationVersion(cib), value });
+    return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
+  }
+
+  /** The edit, if there is one, applies to exactly the configuration that `prepare` has seen. */
+  #commit(who: string, why: string, prepare: (cib: Element) => Promise<CibEdit | undefined>): Promise<CibVersion> {
     const { host } = this.#deps;
     return this.#inTurn(async () => {
       for (let attempt = 1; ; attempt += 1) {
         this.#requireMembers();
         const { cib } = host;
-        const edits = [await prepare(cib)];
+        const edit = await prepare(cib);
+        if (edit === undefined) return configurationVersion(cib);
 
         const id = `${SECRET_REQUEST}${randomUUID()}`;
-        const outcome = await host.change({ id, edits, base: configurationVersion(cib), who, why });
+        const outcome = await host.change({ id, edits: [edit], base: configurationVersion(cib), who, why });
         if (outcome.outcome === "done") return outcome.version;
         if (outcome.outcome === "unknown")
           throw new SystoleError("unknown", `The change may or may not have been made. Repeat it. ${outcome.reason}`);

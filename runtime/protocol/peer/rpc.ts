@@ -18,7 +18,7 @@ import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { ownObservationSchema, publicationSchema } from "./readiness.ts";
-import { revisionSchema, SECRETS_PER_RESPONSE, secretNameSchema, secretSchema } from "./secrets.ts";
+import { revisionSchema, SECRETS_PER_RESPONSE, secretSchema, storedNameSchema } from "./secrets.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
 import type { Immutable } from "./type-equality.ts";
@@ -65,7 +65,7 @@ const METHODS = {
   /** Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its configuration has this version. Needs feature level 6. */
   holdings: {
     params: { version: versionSchema },
-    result: { current: Type.Array(secretNameSchema), outdated: Type.Array(secretNameSchema) },
+    result: { current: Type.Array(storedNameSchema), outdated: Type.Array(storedNameSchema) },
     timeoutMs: 10_000,
     isDiagnostic: true,
   },
