@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
@@ -118,17 +119,9 @@ export interface AnyNode {
   readonly name: string;
 }
 
-/** Names of remote and guest nodes, from connection resources, remote-node meta attributes and the status section. */
+/** The configured remote nodes, and former ones that still have a state. */
 function remoteNames(cib: Element): string[] {
-  const names: string[] = [];
-  for (const { element } of resourcePlaces(cib).values()) {
-    const { id = "", class: kind, provider, type } = element.attributes;
-    if (kind === "ocf" && provider === "pacemaker" && type === "remote") names.push(id);
-    const pairs = childrenNamed(element, "meta_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
-    for (const { attributes } of pairs) {
-      if (attributes["name"] === "remote-node") names.push(attributes["value"] ?? "");
-    }
-  }
+  const names = [...remoteNodes(cib).keys()];
   for (const { attributes } of childrenNamed(childNamed(cib, "status"), "node_state")) {
     if (isTrue(attributes["remote_node"])) names.push(attributes["uname"] ?? attributes["id"] ?? "");
   }
@@ -138,8 +131,9 @@ function remoteNames(cib: Element): string[] {
 /** Like `findNode`, including remote and guest nodes. */
 export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
   const places: AnyNode[] = nodePlaces(cib);
-  for (const remote of remoteNames(cib)) {
-    if (remote !== "" && !places.some((place) => place.name === remote)) places.push({ id: remote, name: remote });
+  const listed = new Set(places.map((place) => place.name));
+  for (const remote of new Set(remoteNames(cib))) {
+    if (remote !== "" && !listed.has(remote)) places.push({ id: remote, name: remote });
   }
   return nearest(places, name);
 }

@@ -8,7 +8,7 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
 import type { Diagnosis, Operation, Recheck } from "../operation.ts";
 
-export const DEFAULT_REMOTE_PORT = 3121;
+export { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";
 
 /** Numbers the links of one process. */
 export type LinkId = number;
