@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
-import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { openStateStore, type StateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
 const [directory = "", count = "0", seconds = "1"] = process.argv.slice(2);
@@ -11,13 +11,14 @@ let written = 0;
 const die = (): void => void process.kill(process.pid, "SIGKILL");
 
 const store = openStateStore(join(directory, "state"));
-const states = {
-  ...store,
-  of(instance: string) {
+const states: StateStore = {
+  instances: () => store.instances(),
+  of(instance) {
     const state = store.of(instance);
     return {
-      ...state,
-      set(key: string, value: string) {
+      get: (key) => state.get(key),
+      remove: (...keys) => state.remove(...keys),
+      set(key, value) {
         if (written === Number(count)) die();
         written += 1;
         state.set(key, value);
