@@ -88,6 +88,7 @@ export const PLUGIN_ERRORS = {
   "plugin-duplicate": "Remove one of the two from `plugins` in the node's configuration, or rename it.",
   "plugin-missing":
     "Bring them here with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
+  "plugin-fetching": "The node keeps trying. If this lasts, check the links and the load of the other nodes.",
   "plugin-approval": "Look at what it asks for and grant it with `systole plugin approve NAME`.",
   "plugin-trust": "Full trust lets a plugin do all that the node can do: grant it only to code that you have reviewed.",
   "plugin-writable": "Only root and the node's user may be able to change the files of a plugin.",

@@ -230,6 +230,7 @@ export const ERROR_CODES = {
   "plugin-invalid": ["config", "The plugin cannot be loaded or used.", "failed"],
   "plugin-not-found": ["data", "There is no such plugin."],
   "plugin-missing": ["data", "The plugin is not installed on this node."],
+  "plugin-fetching": ["unavailable", "The node is still fetching the plugin from another node."],
   "plugin-unreadable": ["data", "The plugin's file cannot be read."],
   "plugin-package": ["data", "The plugin's package is malformed."],
   "plugin-outside": ["data", "The plugin imports something outside its package."],

@@ -4,7 +4,7 @@ export type { TracedCall } from "./calls/recorder.ts";
 export type { ParameterDescription, PluginDescription } from "./catalogue/description.ts";
 export type { SecretLookup } from "./catalogue/secret-references.ts";
 export { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "./package/limits.ts";
-export type { PluginOffer, PluginProof, PluginVerification } from "./trust/types.ts";
+export type { FetchedBundle, PluginOffer, PluginProof, PluginVerification } from "./trust/types.ts";
 export type {
   ArbiterSetting,
   CallInFlight,

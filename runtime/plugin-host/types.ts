@@ -26,7 +26,7 @@ import type { Manifest } from "./catalogue/manifest.ts";
 import type { ReadSecret } from "./catalogue/secret-references.ts";
 import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
-import type { PluginTrust } from "./trust/types.ts";
+import type { FetchedBundle, PluginTrust } from "./trust/types.ts";
 
 /** Already redacted. */
 export interface PluginLogLine {
@@ -114,8 +114,8 @@ export interface PluginHostOptions {
   readonly audit?: Pick<Audit, "write">;
   /** Signature policy for the plugins of the lock. Default: off. */
   readonly signatures?: SignatureRules;
-  /** Fetches a bundle from another node. Undefined if none has it. */
-  readonly fetchBundle?: (sha512: string) => Promise<Uint8Array | undefined>;
+  /** Fetches a bundle from another node. */
+  readonly fetchBundle?: (sha512: string) => Promise<FetchedBundle>;
   readonly log: (line: PluginLogLine) => void;
   readonly onEvent: (event: PluginEvent) => void;
   /** Sets a node attribute, such as the promotion score `master-RESOURCE`. Null deletes it. */

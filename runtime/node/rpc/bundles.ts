@@ -1,8 +1,21 @@
 // Transfers plugin bundles between nodes. The caller verifies the digest, so it does not matter which node responds.
 
+import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
+import type { FetchedBundle } from "../../plugin-host/contracts.ts";
+import { RPC_METHODS, type RpcResult } from "../../protocol/peer/rpc.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
+
+const WAIT_MS = RPC_METHODS.bundle.timeoutMs;
+/** A request that has had no response for this much longer counts as lost, and is sent again. */
+const LATE_RESPONSE_MS = 25_000;
+
+interface OpenRequest {
+  readonly response: Promise<RpcResult<"bundle"> | undefined>;
+  /** Drops a response that no fetch comes for. */
+  expiry?: NodeJS.Timeout;
+}
 
 export function serveBundles(
   rpc: PeerRpc,
@@ -19,19 +32,49 @@ export function serveBundles(
   });
 }
 
-/** Returns a function that tries one peer after the other and never rejects. Concurrent fetches of one digest share their requests. */
-export function bundleFetcher(rpc: PeerRpc): (sha512: string) => Promise<Uint8Array | undefined> {
-  const pending = new Map<string, Promise<Uint8Array | undefined>>();
-  const fetch = async (sha512: string): Promise<Uint8Array | undefined> => {
-    for (const peer of rpc.peers) {
-      const bytes = (await rpc.call(peer, "bundle", { sha512 }))?.bytes;
-      if (bytes !== undefined) return bytes;
+/**
+ * Returns a function that tries one peer after the other and never rejects. It waits only briefly for each, because an operation may wait for it.
+ * A request outlasts that wait: the next fetch takes its response, instead of making a busy peer send megabytes again.
+ */
+export function bundleFetcher(rpc: PeerRpc): (sha512: string) => Promise<FetchedBundle> {
+  const requests = new Map<string, OpenRequest>();
+
+  const ask = async (peer: NodeId, sha512: string): Promise<FetchedBundle> => {
+    const key = `${peer} ${sha512}`;
+    const request = requests.get(key) ?? { response: rpc.call(peer, "bundle", { sha512 }, LATE_RESPONSE_MS) };
+    requests.set(key, request);
+    clearTimeout(request.expiry);
+
+    const response = await within(request.response, WAIT_MS);
+    if (response === "late") {
+      request.expiry = setTimeout(() => requests.delete(key), WAIT_MS + LATE_RESPONSE_MS).unref();
+      return "fetching";
     }
-    return undefined;
+    requests.delete(key);
+    return response === undefined ? "fetching" : response.bytes;
   };
+
+  const fetch = async (sha512: string): Promise<FetchedBundle> => {
+    let outcome: FetchedBundle;
+    for (const peer of rpc.peers) {
+      const fetched = await ask(peer, sha512);
+      if (fetched instanceof Uint8Array) return fetched;
+      outcome ??= fetched;
+    }
+    return outcome;
+  };
+
+  const pending = new Map<string, Promise<FetchedBundle>>();
   return (sha512) => {
     const fetched = pending.get(sha512) ?? fetch(sha512).finally(() => pending.delete(sha512));
     pending.set(sha512, fetched);
     return fetched;
   };
+}
+
+function within<Result>(work: Promise<Result>, timeoutMs: number): Promise<Result | "late"> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve("late"), timeoutMs).unref();
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }

@@ -203,7 +203,7 @@ export class AgreedPlugins implements PluginTrust {
       const { kind, name } = locked;
       const plugin = isPluginKind(kind) ? referenceOf(kind, name) : `${kind} ${name}`;
       const runs = present?.pluginProcess?.isReady === true;
-      const refused = present === undefined && problem !== undefined;
+      const refused = present === undefined && problem !== undefined && !isFetching(problem);
       return {
         plugin,
         state: runs ? "running" : refused ? "refused" : "starting",
@@ -272,7 +272,7 @@ export class AgreedPlugins implements PluginTrust {
         {
           sha512: present?.version.sha512,
           isIdle: present !== undefined && present.pluginProcess === undefined,
-          problem: problem?.message,
+          problem,
         },
         tools,
       ),
@@ -347,7 +347,7 @@ export class AgreedPlugins implements PluginTrust {
       );
     else if (await this.yields(locked))
       this.#emit("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
-    else this.#emit("error", problem.code, problem.message);
+    else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message);
   }
 
   /** Resolves to the error if the version cannot be activated. */
@@ -482,6 +482,10 @@ function runningOf(present: ActiveVersion | undefined): RunningPlugin | undefine
 /** Whether a retry may succeed without a change of the lock. */
 function isTransient(problem: PluginError | undefined): boolean {
   return problem?.code === "plugin-missing" || problem?.code === "plugin-unproven" || problem?.isTransient === true;
+}
+
+function isFetching({ code }: PluginError): boolean {
+  return code === "plugin-fetching";
 }
 
 function keyOf(kind: string, name: string): string {

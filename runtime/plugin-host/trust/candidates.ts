@@ -14,7 +14,7 @@ import type { KnownVersions } from "./known-versions.ts";
 import type { Probes } from "./probes.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
-import type { PluginOffer, PluginProof, ProofRequest } from "./types.ts";
+import type { FetchedBundle, PluginOffer, PluginProof, ProofRequest } from "./types.ts";
 
 const MAX_CACHED_MANIFESTS = 64;
 
@@ -27,7 +27,7 @@ export interface CandidateOptions {
   readonly probes: Probes;
   readonly trust: Trust;
   /** Fetches a bundle from another node. */
-  readonly fetch: (sha512: string) => Promise<Uint8Array | undefined>;
+  readonly fetch: (sha512: string) => Promise<FetchedBundle>;
 }
 
 /** The version that a new one is to replace. */
@@ -85,6 +85,10 @@ export class Candidates {
     const here = store.read(version.sha512);
     if (here !== undefined) return here;
     const fetched = await fetch(version.sha512);
+    if (fetched === "fetching") {
+      const text = `${shown} does not run on ${nodeName} yet: its bytes have not arrived from the other nodes.`;
+      throw new PluginError("plugin-fetching", text, { isTransient: true });
+    }
     if (fetched !== undefined && digestOf(fetched) === version.sha512) {
       store.write(fetched);
       return fetched;

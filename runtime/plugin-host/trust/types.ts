@@ -4,6 +4,9 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { PluginDescription } from "../catalogue/description.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 
+/** The bytes from another node; `fetching` if one has not responded yet; undefined if none has them. */
+export type FetchedBundle = Uint8Array | "fetching" | undefined;
+
 /** This node's description of a bundle that is proposed for the lock. */
 export interface PluginOffer {
   readonly sha512: string;

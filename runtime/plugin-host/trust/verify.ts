@@ -22,7 +22,7 @@ export interface RunState {
   /** It is ready, but unused on this node. */
   readonly isIdle: boolean;
   /** Why the lock's version does not run. */
-  readonly problem: string | undefined;
+  readonly problem: PluginError | undefined;
 }
 
 export async function verifyPlugin(
@@ -33,9 +33,9 @@ export async function verifyPlugin(
   const { current, kind, name } = locked;
   const asAgreed = runs.sha512 === current.sha512;
   const here = runs.isIdle ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
-  const text = asAgreed ? here : (runs.problem ?? "does not run here yet");
+  const text = asAgreed ? here : (runs.problem?.message ?? "does not run here yet");
   const findings = [
-    ...(await bytesFindings(locked, tools)),
+    ...(await bytesFindings(locked, runs, tools)),
     approvalFinding(current),
     signatureFinding(locked, tools.rules),
     { what: "process", good: asAgreed, text } as const,
@@ -45,12 +45,14 @@ export async function verifyPlugin(
 
 async function bytesFindings(
   locked: LockedPlugin,
+  { problem }: RunState,
   { nodeName, store, readManifest: look }: VerifyDeps,
 ): Promise<PluginFinding[]> {
   const { current } = locked;
   const bytes = store.read(current.sha512);
   if (bytes === undefined) {
-    const { message } = new PluginError("plugin-missing", `${nodeName} does not have the bytes.`);
+    const code = problem?.code === "plugin-fetching" ? problem.code : "plugin-missing";
+    const { message } = new PluginError(code, `${nodeName} does not have the bytes.`);
     return [{ what: "bytes", good: false, text: message }];
   }
   const here: PluginFinding = { what: "bytes", good: true, text: `${bytes.length} bytes, as agreed` };

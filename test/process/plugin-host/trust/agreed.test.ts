@@ -21,7 +21,7 @@ import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { bundlePackage } from "../../../../runtime/plugin-host/package/bundler.ts";
 import { openPackage } from "../../../../runtime/plugin-host/package/source.ts";
 import type { SignatureRules } from "../../../../runtime/plugin-host/trust/signature.ts";
-import type { PluginOffer } from "../../../../runtime/plugin-host/trust/types.ts";
+import type { FetchedBundle, PluginOffer } from "../../../../runtime/plugin-host/trust/types.ts";
 import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
@@ -72,7 +72,7 @@ function start(
   t: { after(work: () => Promise<void>): void },
   options: {
     readonly signatures?: SignatureRules;
-    readonly fetchBundle?: (sha512: string) => Promise<Uint8Array | undefined>;
+    readonly fetchBundle?: (sha512: string) => Promise<FetchedBundle>;
   } = {},
 ): Node {
   made += 1;
@@ -323,6 +323,24 @@ test("a node reports a missing bundle, and fetches it from another node", async 
   there.set(version.sha512, bytes);
   await node.change(approvePluginEdits(node.cib, "lamp", version.permissions));
   assert.deepEqual(await node.monitor(), RUNNING);
+});
+
+test("a node that is still fetching a bundle only warns, and does not ask the operator for it", async (t) => {
+  let fetched: FetchedBundle = "fetching";
+  const node = start(t, { fetchBundle: async () => fetched });
+  const bytes = await bundle(FIRST);
+  const version = versionOf(await start(t).offer(bytes), "first.ts");
+  await node.change(addPluginEdits(node.cib, "resource-agent", "lamp", version));
+
+  assert.equal((await node.monitor()).outcome, "unknown");
+  assert.equal(node.host.status().used[0]?.state, "starting");
+  assert.doesNotMatch(JSON.stringify([node.events, await node.host.trust.verify()]), /systole plugin add/);
+
+  fetched = bytes;
+  await eventually(() => node.events.some(({ code }) => code === "plugin-runs"), "the next attempt has the bytes");
+  assert.deepEqual(await node.monitor(), RUNNING);
+  const events = node.events.map(({ severity, code }) => `${severity} ${code}`);
+  assert.deepEqual(events, ["warning plugin-fetching", "info plugin-runs"]);
 });
 
 /** Plugin processes below this one. */

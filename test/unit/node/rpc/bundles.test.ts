@@ -1,7 +1,7 @@
 // Transfer of plugin bundles between nodes.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { bundleFetcher, serveBundles } from "../../../../runtime/node/rpc/bundles.ts";
 import { rpcNetwork } from "./network.ts";
@@ -48,4 +48,40 @@ test("a silent peer times out, and unsolicited bundles are dropped", async (t) =
   await node(1).receive(2, { type: "bundle-given", sha512: sha512.replace("aa", "bb"), bytes: Uint8Array.of(6) });
   t.mock.timers.tick(5_000);
   assert.deepEqual(await fetched, bytes);
+});
+
+/** Node 2 is silent, and node 3 lacks the bundle. Resolves after a first fetch has given up its wait. */
+async function slowPeer(t: TestContext) {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const { fetch, node, sent } = nodes(3, [], [2]);
+  const fetchFor = async (durationMs: number) => {
+    const fetched = fetch(sha512);
+    await nextTurn();
+    t.mock.timers.tick(durationMs);
+    return await fetched;
+  };
+
+  assert.equal(await fetchFor(5_000), "fetching");
+  return { node, fetchFor, requests: () => sent.filter(({ to }) => to === 2).length };
+}
+
+test("a slow peer is asked once, and its response between two fetches is kept", async (t) => {
+  const { node, fetchFor, requests } = await slowPeer(t);
+  assert.equal(await fetchFor(5_000), "fetching");
+
+  await node(1).receive(2, { type: "bundle-given", sha512, bytes });
+  t.mock.timers.tick(3_000);
+  assert.deepEqual(await fetchFor(5_000), bytes);
+  assert.equal(requests(), 1);
+});
+
+test("a lost request is sent again, and the bundle is missing only when every peer has said so", async (t) => {
+  const { node, fetchFor, requests } = await slowPeer(t);
+  t.mock.timers.tick(25_000);
+  assert.equal(await fetchFor(0), "fetching");
+  assert.equal(await fetchFor(5_000), "fetching");
+  assert.equal(requests(), 2);
+
+  await node(1).receive(2, { type: "bundle-missing", sha512 });
+  assert.equal(await fetchFor(0), undefined);
 });
