@@ -9,23 +9,18 @@ import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRec
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
 import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, RequestVerb } from "./calls.ts";
 import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
-import type { Diagnosis, Operation, OperationResult, Recheck } from "./operation.ts";
+import type { Diagnosis, ExecutorOrder, Operation, OperationResult, Recheck } from "./operation.ts";
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
+import type { RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 import type { SaveTickets } from "./tickets/snapshot.ts";
 
 export type ServiceMessage =
-  | { readonly type: "operation"; readonly operation: Operation }
-  | {
-      readonly type: "operation-cancel";
-      readonly transitionKey: string;
-      readonly resource: string;
-      readonly operationKey: string;
-    }
+  | ExecutorOrder
+  | RemoteOrder
+  | RemoteReport
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** Acknowledges a committed result, which need not be resent. */
-  | { readonly type: "operation-noted"; readonly callId: number }
   /** Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never arrived. */
   | {
       readonly type: "operations-under-way";
@@ -34,9 +29,9 @@ export type ServiceMessage =
       readonly operations: readonly Operation[];
       /** The list goes on in the next message. Only sent to members of level 6. */
       readonly isContinued?: true;
+      /** The list is that of a remote node. It is also sent when the node attaches. */
+      readonly session?: Session;
     }
-  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
-  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
   /** A device call delegated by the coordinator. */
   | { readonly type: "device-call"; readonly call: DeviceCall }
   | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }

@@ -3,6 +3,9 @@
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ResourceIdentity } from "./calls.ts";
 
+/** A member by its id, or a remote node by its name. As text, it is the id of the <node_state>. */
+export type NodeKey = NodeId | string;
+
 export interface Operation {
   /** Pacemaker's transition key: `ACTION:TRANSITION:TARGET_RC:UUID`; also the operation's identity. */
   readonly transitionKey: string;
@@ -25,7 +28,8 @@ export type OperationStatus = "done" | "cancelled" | "timeout" | "error" | "not-
 /** A recurring operation reports one whenever its result changes. */
 export interface OperationResult {
   readonly operation: Operation;
-  readonly node: NodeId;
+  readonly node: NodeKey;
+  /** For a remote node, the epoch of its owner. */
   readonly incarnation: Incarnation;
   /** Counts the results of this incarnation. */
   readonly callId: number;
@@ -37,6 +41,20 @@ export interface OperationResult {
   readonly execTimeMs: number;
   readonly queueTimeMs: number;
 }
+
+/** What the coordinator tells an executor. */
+export type ExecutorOrder =
+  | { readonly type: "operation"; readonly operation: Operation }
+  | {
+      readonly type: "operation-cancel";
+      readonly transitionKey: string;
+      readonly resource: string;
+      readonly operationKey: string;
+    }
+  /** Acknowledges a committed result, which need not be resent. */
+  | { readonly type: "operation-noted"; readonly callId: number }
+  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
+  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true };
 
 /** An agent on this node requests its next recurring monitor within this time. */
 export interface Recheck {

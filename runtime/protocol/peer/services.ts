@@ -43,7 +43,7 @@ const operationSchema = Type.Object(
 const operationResultSchema = Type.Object(
   {
     operation: operationSchema,
-    node: nodeId,
+    node: Type.Union([nodeId, cibName]),
     incarnation,
     callId: count,
     rc: Type.Integer({ minimum: -1, maximum: 255 }),
@@ -213,7 +213,7 @@ export const eventSchema = Type.Object(
   closed,
 );
 
-export const serviceMessageSchemas = [
+const orderSchemas = [
   Type.Object({ type: Type.Literal("operation"), operation: operationSchema }, closed),
   Type.Object(
     {
@@ -224,19 +224,51 @@ export const serviceMessageSchemas = [
     },
     closed,
   ),
-  Type.Object({ type: Type.Literal("operation-result"), result: operationResultSchema }, closed),
   Type.Object({ type: Type.Literal("operation-noted"), callId: count }, closed),
+  Type.Object(
+    { type: Type.Literal("history-clear"), resource: cibName, release: Type.Optional(Type.Literal(true)) },
+    closed,
+  ),
+] as const;
+
+const session = { remote: cibName, epoch: count };
+
+const remoteSchemas = [
+  Type.Object(
+    {
+      type: Type.Literal("remote-order"),
+      ...session,
+      order: Type.Union([...orderSchemas, Type.Object({ type: Type.Literal("release") }, closed)]),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      type: Type.Literal("remote-attached"),
+      ...session,
+      incarnation: count,
+      version: Type.Optional(text),
+      recorded: Type.Array(resourceSchema),
+    },
+    closed,
+  ),
+  Type.Object({ type: Type.Literal("remote-superseded"), ...session, laterEpoch: count }, closed),
+  Type.Object({ type: Type.Literal("remote-rebooted"), ...session }, closed),
+  Type.Object({ type: Type.Literal("remote-answers"), ...session }, closed),
+] as const;
+
+export const serviceMessageSchemas = [
+  ...orderSchemas,
+  ...remoteSchemas,
+  Type.Object({ type: Type.Literal("operation-result"), result: operationResultSchema }, closed),
   Type.Object(
     {
       type: Type.Literal("operations-under-way"),
       viewNumber: count,
       operations: Type.Array(operationSchema, { maxItems: MAX_UNDER_WAY }),
       isContinued: Type.Optional(Type.Literal(true)),
+      session: Type.Optional(Type.Object(session, closed)),
     },
-    closed,
-  ),
-  Type.Object(
-    { type: Type.Literal("history-clear"), resource: cibName, release: Type.Optional(Type.Literal(true)) },
     closed,
   ),
   Type.Object({ type: Type.Literal("device-call"), call: deviceCallSchema }, closed),

@@ -67,6 +67,10 @@ export class Requests {
     return pending?.request.verb;
   }
 
+  refuseAll(reason: string): void {
+    for (const pending of this.#pending) this.#refuse(pending, "interrupted", reason);
+  }
+
   /** `isPrimary` is undefined while a view forms. */
   advance(isPrimary: boolean | undefined, nowMs: number): void {
     for (const pending of this.#pending) {

@@ -38,3 +38,21 @@ export function ownerOf(cib: Element, name: string): RemoteOwner | undefined {
   const [member = 0, incarnation = 0, epoch = 0] = text.split(".").map(Number);
   return { member, incarnation, epoch };
 }
+
+export function issuedEpoch(cib: Element, name: string): number {
+  return Number(remoteState(cib, name)?.attributes[ISSUED_EPOCH]) || 0;
+}
+
+export function isConnected(state: Element | undefined): boolean {
+  return state?.attributes["in_ccm"] === "true";
+}
+
+/** It has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
+export function isUnseen({ attributes }: Element): boolean {
+  return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
+}
+
+/** The attribute of a member on which the start of this connection has failed. */
+export function failedStartAttribute(name: string): string {
+  return `fail-count-${name}#start_0`;
+}

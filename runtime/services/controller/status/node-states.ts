@@ -197,7 +197,8 @@ export function downEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   return [...(state === undefined ? [] : forgetEdits(state, id)), { edit: "set", path: nodeStatePath(id), attributes }];
 }
 
-function forgetEdits(state: Element, id: string): CibEdit[] {
+/** Deletes the history and the attributes. */
+export function forgetEdits(state: Element, id: string): CibEdit[] {
   const edits: CibEdit[] = [];
   for (const name of ["lrm", "transient_attributes"]) {
     const part = childNamed(state, name);
