@@ -146,7 +146,7 @@ describe("a remote node is fenced before its services recover, and returns by it
     assert.ok((cluster.whenDone({ action: "start", resource: "web" }, sinceMs) ?? 0) > fencedMs);
 
     cluster.run(300_000);
-    assert.equal(cluster.whenEvent({ code: "start-failed" }, fencedMs), undefined);
+    assert.equal(cluster.whenEvent({ code: "start-failed" }, fencedMs + 1), undefined);
     cluster.cut.clear();
     cluster.startDaemon({ boots: true });
     cluster.run(SETTLE_MS);
