@@ -216,7 +216,7 @@ function readHandlers(deps: NodeApiDeps) {
     fencing: async (_, caller) => {
       const powers = await collectPowers(host.rpc);
       deps.readiness.devicesRead();
-      return await redacted(fencingBoard(config.nodes, powers), caller);
+      return await redacted(fencingBoard(config.nodes, powers, host.cib), caller);
     },
     observations: async (_, caller) =>
       await redacted({ observations: (await deps.readiness.observe()).map(({ observation }) => observation) }, caller),

@@ -1,5 +1,7 @@
 // Standby, maintenance and attributes of nodes.
 
+import type { Element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import {
   maintenanceEdits,
   nodeAttributeEdits,
@@ -7,7 +9,7 @@ import {
   onlineEdits,
   standbyEdits,
 } from "../../model/edits/cluster.ts";
-import { findAnyNode, findNode } from "../../model/edits/plan.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { orThrow, refused } from "../../os/errors.ts";
@@ -15,6 +17,16 @@ import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
+
+/** The exact name of a member. `feature`: what other nodes lack, in the plural. */
+export function memberNamed(cib: Element, name: string, feature: string): string {
+  const { name: exact } = orThrow(findAnyNode(cib, name));
+  if (!remoteNodes(cib).has(exact)) return exact;
+  throw refused(
+    "not-found",
+    `${exact} is a remote or guest node. ${feature} of resources are available only on members.`,
+  );
+}
 
 /** Moves all resources off the node, by default the connected one. */
 export function standby(session: Session, node = session.hello.node): Change {
@@ -44,7 +56,7 @@ export async function getNode(connection: Connection, nameOrId: string): Promise
 }
 
 export async function getUtilization(connection: Connection, node: string): Promise<Readonly<Record<string, string>>> {
-  return nodePairs(orThrow(findNode((await queryCib(connection)).cib, node)), "capacity");
+  return nodePairs(orThrow(findAnyNode((await queryCib(connection)).cib, node)), "capacity");
 }
 
 /** An undefined value deletes the attribute. */
@@ -65,6 +77,6 @@ export async function setTransientAttribute(
   value: string | undefined,
   { dampeningMs = 0, signal }: { readonly dampeningMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<string> {
-  const node = orThrow(findNode((await queryCib(session)).cib, nodeName)).name;
+  const node = orThrow(findAnyNode((await queryCib(session)).cib, nodeName)).name;
   return sendRequest(session, { request: "attribute", node, name, value: value ?? null, dampeningMs }, signal);
 }

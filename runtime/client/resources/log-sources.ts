@@ -11,12 +11,13 @@ import {
   readParameters,
   readResource,
 } from "../../model/cib/resources.ts";
-import { findNode, findResource } from "../../model/edits/plan.ts";
-import { orThrow, SystoleError } from "../../os/errors.ts";
+import { findResource } from "../../model/edits/plan.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import type { Connection } from "../connection.ts";
+import { memberNamed } from "../nodes/nodes.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryReport } from "../session.ts";
 
@@ -45,7 +46,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
 
   const { cib, nodes: all, epochMs } = await queryReport(connection);
-  const nodes = node === undefined ? all.map(({ name }) => name) : [orThrow(findNode(cib, node)).name];
+  const nodes = node === undefined ? all.map(({ name }) => name) : [memberNamed(cib, node, "Logs")];
   const place = findResource(cib, id);
   if ("refused" in place) return { nodes, resources: [id], notices: [], unknown: place.refused };
 

@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { flatMap } from "../../kernel/objects.ts";
+import { isTrue } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
@@ -41,6 +42,11 @@ export const remoteNodesIn = cachedPerConfiguration((configuration): ReadonlyMap
 /** `remoteNodesIn` for callers without a clock. */
 export function remoteNodes(cib: Element): ReadonlyMap<string, RemoteNode> {
   return remoteNodesIn(configurationAt(cib, lastWritten(cib)));
+}
+
+/** As the coordinator has recorded it. */
+export function isConnected(cib: Element, name: string): boolean {
+  return isTrue(childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["in_ccm"]);
 }
 
 /** The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute. */

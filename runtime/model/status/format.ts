@@ -132,6 +132,7 @@ const DISCONNECTIONS: Partial<Record<ConnectionStatus["state"], string>> = {
   unreachable: "unreachable",
   "never-connected": "not connected yet",
   disabled: "disabled",
+  deleted: "no longer configured",
 };
 
 /** "remote, connected to n1", "guest in vm on n2, disabled". Empty for a member. */

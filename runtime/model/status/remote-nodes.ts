@@ -40,9 +40,9 @@ export function isConnection({ agent, orphan }: ResourceStatus): boolean {
   return agent === REMOTE_AGENT && !orphan;
 }
 
-/** An operator has stopped its connection or its host. */
+/** An operator has stopped or deleted its connection or its host. */
 export function isDisabledNode({ connection }: NodeStatus): boolean {
-  return connection?.state === "disabled";
+  return connection?.state === "disabled" || connection?.state === "deleted";
 }
 
 /** The members must be judged already. The histories of the nodes that are offline are dropped. */
@@ -146,6 +146,7 @@ function connected(node: NodeFacts, evidence: Evidence): Verdict {
 }
 
 function absent(node: NodeFacts, cause: "fenced" | "unreachable" | "stopped", evidence: Evidence): Verdict {
+  if (!evidence.remotes.has(node.name)) return { state: "offline", connection: "deleted" };
   if (isDisabled(node, evidence)) return { state: "offline", connection: "disabled" };
 
   const isNew = cause === "unreachable" && node.nodeState?.attributes[INCARNATION] === undefined;

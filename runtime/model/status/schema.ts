@@ -35,6 +35,7 @@ const ConnectionSchema = Type.Object(
       "never-connected",
       "stopped",
       "disabled",
+      "deleted",
     ]),
     owner: Type.Optional(Type.String({ description: "The member that holds the connection." })),
     server: Type.Optional(Type.String()),

@@ -2,6 +2,7 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
+import { isDisabledNode } from "../remote-nodes.ts";
 import type { ClusterStatus, ConnectionStatus, NodeStatus } from "../schema.ts";
 import { type Problem, sentence } from "./problem.ts";
 
@@ -16,7 +17,7 @@ export function disconnectionProblems(
   const { name } = node;
   const { state, host, bundle } = connection;
   // A guest that does not run is a problem of its machine.
-  if (state === "disabled" || (host !== undefined && bundle === undefined && state === "stopped")) return [];
+  if (isDisabledNode(node) || (host !== undefined && bundle === undefined && state === "stopped")) return [];
 
   const problem = { code: "node-offline", level: 1, title: `${name} is offline`, node: name } as const;
   if (state === "stopped") {
