@@ -102,7 +102,9 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   if (resources > 0 && (!isManaged || isTrue(node.attributes.get("maintenance"))))
     return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade: false } };
 
-  if (isBroken || (failed.length > 0 && resources > 0)) {
+  // The failed connection may have been stopped since.
+  const hasBroken = node.state === "offline" && connections.some((one) => one.failedOperations.some(breaksConnection));
+  if (isBroken || ((failed.length > 0 || hasBroken) && resources > 0)) {
     const reason = "its connection was lost, and it is not confirmed off";
     return evidence.fencing && isManaged
       ? { state: "unclean", connection: "lost", reason }

@@ -39,6 +39,7 @@ import {
 } from "./events.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
+import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
@@ -81,6 +82,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
   readonly #degradations = new Degradations();
+  readonly #remotes = new RemoteNodeAlerts();
   readonly #outages = new Outages();
   /** The last established quorum state. */
   #quorumState: QuorumState | undefined;
@@ -228,12 +230,16 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const before = this.#cib;
     this.#cib = cib;
     this.#configure(cib, nowMs);
+    for (const event of this.#remotes.changes(cib)) if (this.#isCoordinator) this.#emit(event, nowMs);
+
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
     if (before === undefined || !this.#isCoordinator || !(listening || this.#hasRules)) return;
-    // Only members: the alert for a lost node implies that its attributes are gone.
-    for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
-      for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
-        if (!isBookkeeping(name)) this.#emit(attributeChanged(this.#nodeOf(id), name, value), nowMs);
+    // Only nodes that are online: the alert for a lost node implies that its attributes are gone.
+    const members = [...this.#announced.keys()].sort((a, b) => a - b).map((id) => [`${id}`, this.#nodeOf(id)] as const);
+    const remotes = this.#remotes.connected.map((name) => [name, { id: REMOTE_NODE_ID, name }] as const);
+    for (const [id, node] of [...members, ...remotes]) {
+      for (const { name, value } of attributeChanges(before, cib, id, this.#momentAt(nowMs))) {
+        if (!isBookkeeping(name)) this.#emit(attributeChanged(node, name, value), nowMs);
       }
     }
   }
