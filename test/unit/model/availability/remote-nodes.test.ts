@@ -42,7 +42,8 @@ function witnessed(...states: string[]) {
       intervalMs,
       timeoutMs: 5_000,
       transitionKey: "1:1:0:x",
-      targetRc: 0,
+      operationKey: "",
+      startDelayMs: 0,
       parameters: {},
       meta: {},
     };
