@@ -15,23 +15,12 @@ export function readRemoteKey(path: string): Uint8Array {
   return readKeyFile(path, REMOTE_KEY);
 }
 
-export interface StagedKey {
-  /** Replaces the key file atomically. */
-  commit(): void;
-  /** Does nothing after `commit`. */
-  discard(): void;
-}
-
-/** Writes the key beside its file, so that a full disk shows before anything depends on the key. @throws SystoleError `key-unwritable` */
-export function stageRemoteKey(path: string, key: Uint8Array): StagedKey {
+/** Creates or replaces the file, atomically and durably. @throws SystoleError `key-unwritable` */
+export function writeRemoteKey(path: string, key: Uint8Array): void {
   const staged = `${path}.new`;
-  const discard = () => rmSync(staged, { force: true });
-  discard();
+  rmSync(staged, { force: true });
   writeKeyFile(staged, key);
 
-  const commit = (): void => {
-    renameSync(staged, path);
-    syncDirectory(dirname(path));
-  };
-  return { commit, discard };
+  renameSync(staged, path);
+  syncDirectory(dirname(path));
 }

@@ -2,7 +2,13 @@
 // name that no client and no resource parameter can use. It is independent of the cluster key.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { isValidSecretName, remoteKeyName, remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import {
+  isValidSecretName,
+  remoteKeyName,
+  remoteKeyRecords,
+  secretRecordEdit,
+} from "../../model/records/cluster-secrets.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { newKey } from "../config/key.ts";
 import type { SecretOperations } from "../secrets/operations.ts";
@@ -12,14 +18,17 @@ import type { SecretReplica } from "../secrets/replica.ts";
 export type KeyChange = "created" | "replaced" | "revoked";
 type KeyListener = (node: string, change: KeyChange) => void;
 
+/** Edits for a change. It may throw to refuse the change, and is called again if the configuration has changed. */
+type Alongside = (cib: Element) => readonly CibEdit[];
+
 export interface RemoteKeysDeps {
   readonly host: { readonly cib: Element };
   readonly replica: Pick<SecretReplica, "value">;
-  readonly operations: Pick<SecretOperations, "setRemoteKey" | "deleteRemoteKey">;
+  readonly operations: Pick<SecretOperations, "commit" | "store">;
 }
 
 /** @throws SystoleError `usage` */
-export function requireRemoteName(node: string): void {
+function requireRemoteName(node: string): void {
   if (isValidSecretName(node)) return;
   const text = `"${node}" cannot be the name of a remote node. Use at most 200 ASCII letters, digits, "_", "." and "-".`;
   throw new SystoleError("usage", text);
@@ -43,7 +52,11 @@ export class RemoteKeys {
 
   /** The current key, or else a new one. Concurrent callers get the same, also on different members. @throws SystoleError as `set`, `not-found` */
   async ensure(node: string, who: string): Promise<Uint8Array> {
-    if (!remoteKeyRecords(this.#deps.host.cib).has(node)) await this.#store(node, newKey(), who, true);
+    if (!remoteKeyRecords(this.#deps.host.cib).has(node)) {
+      await this.#deps.operations.commit(who, `The remote node ${node} has a key.`, async (cib) =>
+        remoteKeyRecords(cib).has(node) ? [] : [await this.#store(cib, node, newKey())],
+      );
+    }
 
     const key = await this.get(node);
     if (key === undefined) throw new SystoleError("not-found", `No member has the key of the remote node ${node}.`);
@@ -51,13 +64,24 @@ export class RemoteKeys {
   }
 
   /** Resolves once every member has the key on its disk. @throws SystoleError `usage`, `no-quorum`, `node-too-old`, `secret-unstored`, `unknown` */
-  set(node: string, key: Uint8Array, who: string): Promise<void> {
-    return this.#store(node, key, who, false);
+  async set(node: string, key: Uint8Array, who: string, alongside: Alongside = () => []): Promise<void> {
+    await this.#deps.operations.commit(who, `The remote node ${node} has a new key.`, async (cib) => [
+      ...alongside(cib),
+      await this.#store(cib, node, key),
+    ]);
   }
 
-  /** @throws SystoleError `no-quorum`, `node-too-old`, `unknown` */
-  revoke(node: string, who: string): Promise<void> {
-    return this.#deps.operations.deleteRemoteKey(who, node);
+  /** Only for a node that is known to run nothing (model/records/remote-access.ts). @throws SystoleError as `commit` */
+  revoke(node: string, who: string, alongside: Alongside = () => []): Promise<void> {
+    return this.commit(who, `The key of the remote node ${node} is revoked.`, (cib) => [
+      ...alongside(cib),
+      ...(remoteKeyRecords(cib).has(node) ? [secretRecordEdit(cib, remoteKeyName(node), undefined)] : []),
+    ]);
+  }
+
+  /** A change that is ordered with those of the keys. @throws SystoleError `no-quorum`, `node-too-old`, `unknown` */
+  async commit(who: string, why: string, edits: Alongside): Promise<void> {
+    await this.#deps.operations.commit(who, why, async (cib) => edits(cib));
   }
 
   /** Returns a function that ends the subscription. */
@@ -81,8 +105,8 @@ export class RemoteKeys {
     for (const listener of this.#listeners) listener(node, change);
   }
 
-  async #store(node: string, key: Uint8Array, who: string, keepsExisting: boolean): Promise<void> {
+  #store(cib: Element, node: string, key: Uint8Array): Promise<CibEdit> {
     requireRemoteName(node);
-    await this.#deps.operations.setRemoteKey(who, node, Buffer.from(key).toString("hex"), keepsExisting);
+    return this.#deps.operations.store(cib, remoteKeyName(node), Buffer.from(key).toString("hex"));
   }
 }

@@ -9,8 +9,6 @@ import { didYouMean } from "../../model/nearest.ts";
 import {
   MAX_SECRET_BYTES,
   MAX_SECRETS,
-  remoteKeyName,
-  remoteKeyRecords,
   SECRET_REQUEST,
   SECRETS_FEATURE_LEVEL,
   secretRecordEdit,
@@ -68,16 +66,16 @@ export class SecretOperations {
     if (Buffer.byteLength(value) > MAX_SECRET_BYTES)
       throw new SystoleError("too-large", `The value has more than ${MAX_SECRET_BYTES} bytes. Nothing was changed.`);
 
-    const version = await this.#commit(who, `The secret ${name} has a new value.`, (cib) =>
-      this.#store(cib, name, value),
-    );
+    const version = await this.commit(who, `The secret ${name} has a new value.`, async (cib) => [
+      await this.store(cib, name, value),
+    ]);
 
     return confirmations(await this.#collectHoldings(version), ({ current }) => current.includes(name));
   }
 
   /** @throws SystoleError `no-quorum`, `node-too-old`, `not-found`, `needed`, `stale`, `unknown` */
   async delete({ who, name, force }: ApiParams<"secret-delete">): Promise<ApiResult<"secret-delete">> {
-    const version = await this.#commit(who, `The secret ${name} is deleted.`, async (cib) => {
+    const version = await this.commit(who, `The secret ${name} is deleted.`, async (cib) => {
       const records = secretRecords(cib);
       if (!records.has(name))
         throw new SystoleError("not-found", `There is no secret ${name}.${didYouMean(name, [...records.keys()])}`);
@@ -87,7 +85,7 @@ export class SecretOperations {
         const text = `The secret ${name} was not deleted, because it is used by ${users.join(", ")}. Change the configuration first.`;
         throw new SystoleError("needed", text);
       }
-      return secretRecordEdit(cib, name, undefined);
+      return [secretRecordEdit(cib, name, undefined)];
     });
 
     const all = await this.#collectHoldings(version);
@@ -109,22 +107,8 @@ export class SecretOperations {
     return { secrets, hasQuorum: standing?.primary === true };
   }
 
-  /** `keepsExisting`: a key that the node already has stays. @throws SystoleError as `set` */
-  async setRemoteKey(who: string, node: string, value: string, keepsExisting: boolean): Promise<void> {
-    await this.#commit(who, `The remote node ${node} has a new key.`, async (cib) =>
-      keepsExisting && remoteKeyRecords(cib).has(node) ? undefined : this.#store(cib, remoteKeyName(node), value),
-    );
-  }
-
-  /** Does nothing if the node has no key. @throws SystoleError `no-quorum`, `node-too-old`, `stale`, `unknown` */
-  async deleteRemoteKey(who: string, node: string): Promise<void> {
-    await this.#commit(who, `The key of the remote node ${node} is revoked.`, async (cib) =>
-      remoteKeyRecords(cib).has(node) ? secretRecordEdit(cib, remoteKeyName(node), undefined) : undefined,
-    );
-  }
-
-  /** Stages the value, and returns the edit that makes it current. */
-  async #store(cib: Element, name: string, value: string): Promise<CibEdit> {
+  /** Stages the value, and returns the edit that makes it current. Only for the `prepare` of a `commit`. */
+  async store(cib: Element, name: string, value: string): Promise<CibEdit> {
     const records = storedRecords(cib);
     if (records.size >= MAX_SECRETS && !records.has(name)) {
       const text = `The cluster has ${MAX_SECRETS} secrets and keys of remote nodes, which is the limit. Delete one.`;
@@ -136,18 +120,18 @@ export class SecretOperations {
     return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
   }
 
-  /** The edit, if there is one, applies to exactly the configuration that `prepare` has seen. */
-  #commit(who: string, why: string, prepare: (cib: Element) => Promise<CibEdit | undefined>): Promise<CibVersion> {
+  /** The edits apply to exactly the configuration that `prepare` has seen. @throws SystoleError `no-quorum`, `node-too-old`, `stale`, `unknown` */
+  commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {
     const { host } = this.#deps;
     return this.#inTurn(async () => {
       for (let attempt = 1; ; attempt += 1) {
         this.#requireMembers();
         const { cib } = host;
-        const edit = await prepare(cib);
-        if (edit === undefined) return configurationVersion(cib);
+        const edits = await prepare(cib);
+        if (edits.length === 0) return configurationVersion(cib);
 
         const id = `${SECRET_REQUEST}${randomUUID()}`;
-        const outcome = await host.change({ id, edits: [edit], base: configurationVersion(cib), who, why });
+        const outcome = await host.change({ id, edits, base: configurationVersion(cib), who, why });
         if (outcome.outcome === "done") return outcome.version;
         if (outcome.outcome === "unknown")
           throw new SystoleError("unknown", `The change may or may not have been made. Repeat it. ${outcome.reason}`);
@@ -163,13 +147,16 @@ export class SecretOperations {
   #requireMembers(): readonly number[] {
     const { standing } = this.#deps.host;
     if (standing?.primary !== true || !standing.established)
-      throw new SystoleError("no-quorum", `Secrets cannot be changed without quorum. ${standing?.reason ?? ""}`.trim());
+      throw new SystoleError(
+        "no-quorum",
+        `Secrets and keys cannot be changed without quorum. ${standing?.reason ?? ""}`.trim(),
+      );
 
     const { members } = standing.view;
     const older = members.filter(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL);
     if (older.length > 0) {
       const names = older.map(({ id }) => this.#nameOf(id)).join(", ");
-      const text = `Nothing was changed: the older release on ${names} cannot store secrets. Upgrade all nodes first.`;
+      const text = `Nothing was changed: the older release on ${names} cannot store secrets or the keys of remote nodes. Upgrade all nodes first.`;
       throw new SystoleError("node-too-old", text);
     }
     return members.map(({ id }) => id);
