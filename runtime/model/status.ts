@@ -90,7 +90,13 @@ export function* statusSteps(
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
   const members = markUncleanNodes(left, read, fencing);
   const remotes = remoteNodesIn(configuration);
-  const remoteContext = { remotes, configured, fencing, isClusterInMaintenance: properties.maintenance };
+  const remoteContext = {
+    remotes,
+    configuration: configuration.element,
+    configured,
+    fencing,
+    isClusterInMaintenance: properties.maintenance,
+  };
   const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
   const coordinator = coordinatorName(cib, quorumState, nodes);
   // The watchdogs are the device of a cluster that has only the property.

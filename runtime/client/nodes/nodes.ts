@@ -1,7 +1,3 @@
-// Standby, maintenance and attributes of nodes.
-
-import type { Element } from "../../kernel/cib/element.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import {
   maintenanceEdits,
   nodeAttributeEdits,
@@ -17,16 +13,6 @@ import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
-
-/** The exact name of a member. `feature`: what other nodes lack, in the plural. */
-export function memberNamed(cib: Element, name: string, feature: string): string {
-  const { name: exact } = orThrow(findAnyNode(cib, name));
-  if (!remoteNodes(cib).has(exact)) return exact;
-  throw refused(
-    "not-found",
-    `${exact} is a remote or guest node. ${feature} of resources are available only on members.`,
-  );
-}
 
 /** Moves all resources off the node, by default the connected one. */
 export function standby(session: Session, node = session.hello.node): Change {

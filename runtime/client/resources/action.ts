@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { findResource, resourcePlaces } from "../../model/edits/plan.ts";
+import { findAnyNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -12,7 +12,6 @@ import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { MAX_AGENT_REQUEST_MS } from "../../protocol/peer/agent-requests.ts";
 import { callAgent, describeAgent } from "../agent-requests.ts";
 import type { Connection } from "../connection.ts";
-import { memberNamed } from "../nodes/nodes.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 
@@ -47,7 +46,7 @@ export async function runAction(session: Session, id: string, name: string, opti
   const { cib } = await queryCib(session);
   const action = findAction(await offeredBy(session, cib, id), id, name);
   const { resource } = action;
-  const node = memberNamed(cib, options.node ?? onlyInstance(cib, resource), "Actions");
+  const node = orThrow(findAnyNode(cib, options.node ?? onlyInstance(cib, resource))).name;
   if (action.warning !== undefined && (await options.confirm?.({ ...action, node })) === false)
     throw refused("not-confirmed", "Nothing was done.");
   const call = { verb: "action", action: name } as const;

@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import {
   agentOf,
   baseId,
@@ -11,13 +12,12 @@ import {
   readParameters,
   readResource,
 } from "../../model/cib/resources.ts";
-import { findResource } from "../../model/edits/plan.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { findAnyNode, findResource } from "../../model/edits/plan.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import type { Connection } from "../connection.ts";
-import { memberNamed } from "../nodes/nodes.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryReport } from "../session.ts";
 
@@ -46,7 +46,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
 
   const { cib, nodes: all, epochMs } = await queryReport(connection);
-  const nodes = node === undefined ? all.map(({ name }) => name) : [memberNamed(cib, node, "Logs")];
+  const nodes = node === undefined ? all.map(({ name }) => name) : [memberNamed(cib, node)];
   const place = findResource(cib, id);
   if ("refused" in place) return { nodes, resources: [id], notices: [], unknown: place.refused };
 
@@ -117,4 +117,13 @@ export function noOutput(id: string, sources: LogSources, problems: readonly Log
   const where = sources.nodes.length === 1 ? sources.nodes.join() : "any node";
   const text = `"${id}" has no output on ${where}: it has not been started there, or its agent starts no daemon.`;
   return new SystoleError("no-output", text, { details });
+}
+
+function memberNamed(cib: Element, name: string): string {
+  const { name: exact } = orThrow(findAnyNode(cib, name));
+  if (!remoteNodes(cib).has(exact)) return exact;
+  throw new SystoleError(
+    "no-output",
+    `${exact} is a remote or guest node. Only the output of services on members can be read.`,
+  );
 }

@@ -131,6 +131,7 @@ const DISCONNECTIONS: Partial<Record<ConnectionStatus["state"], string>> = {
   fenced: "fenced",
   unreachable: "unreachable",
   "never-connected": "not connected yet",
+  "not-joined": "has not joined",
   disabled: "disabled",
   deleted: "no longer configured",
 };

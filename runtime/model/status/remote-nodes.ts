@@ -1,7 +1,9 @@
 // The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the scheduler.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
 import { REMOTE_AGENT, type RemoteNode } from "../cib/remote-nodes.ts";
+import { awaitsKey } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
@@ -10,6 +12,7 @@ import type { ConnectionStatus, NodeState, NodeStatus, ResourceStatus } from "./
 
 export interface RemoteContext {
   readonly remotes: ReadonlyMap<string, RemoteNode>;
+  readonly configuration: Element;
   readonly configured: Configured;
   readonly fencing: boolean;
   readonly isClusterInMaintenance: boolean;
@@ -134,6 +137,7 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
 
   if (!runs) return absent(node, "stopped", evidence);
   if (activeOf(node.name, evidence).length > 0) return connected(node, evidence);
+  if (hasNoKey(node, evidence)) return absent(node, "stopped", evidence);
   return { state: "pending", connection: "connecting", reason: `${host} runs, but no member is connected yet` };
 }
 
@@ -151,8 +155,14 @@ function absent(node: NodeFacts, cause: "fenced" | "unreachable" | "stopped", ev
   if (!evidence.remotes.has(node.name)) return { state: "offline", connection: "deleted" };
   if (isDisabled(node, evidence)) return { state: "offline", connection: "disabled" };
 
+  if (hasNoKey(node, evidence)) return { state: "offline", connection: "not-joined" };
+
   const isNew = cause === "unreachable" && node.nodeState?.attributes[INCARNATION] === undefined;
   return { state: "offline", connection: isNew ? "never-connected" : cause };
+}
+
+function hasNoKey({ name }: NodeFacts, { configuration, remotes }: Evidence): boolean {
+  return remotes.get(name)?.kind !== "bundle" && awaitsKey(configuration, name);
 }
 
 function isDisabled({ name }: NodeFacts, { remotes, configured }: Evidence): boolean {

@@ -33,6 +33,7 @@ const ConnectionSchema = Type.Object(
       "fenced",
       "unreachable",
       "never-connected",
+      "not-joined",
       "stopped",
       "disabled",
       "deleted",

@@ -94,7 +94,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #isCoordinator = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
-  #lastCallId = 0;
+  /** Of this node, and of each remote node that it owns. */
+  readonly #lastResults = new Map<OperationResult["node"], Pick<OperationResult, "incarnation" | "callId">>();
   #sequence = 0;
   #epochOffsetMs = 0;
   #effects: AlertsEffect[] = [];
@@ -220,9 +221,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   #onResult(result: OperationResult, nowMs: number): void {
     // Repeated for a new coordinator.
-    if (result.callId <= this.#lastCallId) return;
-    this.#lastCallId = result.callId;
-    const event = operationEnded(result, this.#sender);
+    const { node, incarnation, callId } = result;
+    const last = this.#lastResults.get(node);
+    if (last?.incarnation === incarnation && callId <= last.callId) return;
+    this.#lastResults.set(node, { incarnation, callId });
+
+    const event = operationEnded(result, typeof node === "string" ? node : this.#sender);
     if (event !== undefined) this.#emit(event, nowMs);
   }
 

@@ -107,7 +107,7 @@ export class Witness {
 
   /** Of this node. A result that is sent again counts once. */
   result(result: OperationResult): Mark[] {
-    if (typeof result.node === "string" || result.callId <= this.#lastCallId) return [];
+    if (result.callId <= this.#lastCallId) return [];
     this.#lastCallId = result.callId;
 
     const { class: agentClass, provider, type } = result.operation.resource;

@@ -32,6 +32,7 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
       sendToCoordinator(effect.report, deps);
       break;
     case "operation-result":
+      deps.post({ part: "alerts", input: effect });
       sendToCoordinator(effect, deps);
       break;
     case "operations-under-way": {

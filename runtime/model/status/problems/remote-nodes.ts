@@ -20,6 +20,12 @@ export function disconnectionProblems(
   if (isDisabledNode(node) || (host !== undefined && bundle === undefined && state === "stopped")) return [];
 
   const problem = { code: "node-offline", level: 1, title: `${name} is offline`, node: name } as const;
+  if (state === "not-joined") {
+    const fix = `Invite it, and run the command that this prints on ${name}.`;
+    const command = commandLine("remote", "invite", name);
+    return [{ ...problem, title: `${name} has not joined the cluster`, cause: "It has no key yet.", fix, command }];
+  }
+
   if (state === "stopped") {
     const fix = `If its daemon was stopped, run "${START_DAEMON}" on ${name}. Otherwise, this command tells the cause.`;
     const cause = host === undefined ? "No member is connected to it." : `${host} does not run.`;
@@ -38,7 +44,7 @@ export function disconnectionProblems(
 
   const title = state === "never-connected" ? `${name} has not connected yet` : `${name} cannot be reached`;
   const address = `${connection.server ?? connection.hostNode ?? name}, port ${connection.port}`;
-  const fix = `Check that the daemon runs on ${name}, that it has joined this cluster, and that the members reach ${address}.`;
+  const fix = `Check that the daemon runs on ${name}, and that the members reach ${address}.`;
   return [{ ...problem, code: "node-unreachable", title, ...lastFailure(status, name), fix, command: START_DAEMON }];
 }
 

@@ -63,6 +63,18 @@ test("a remote node whose first connection fails has never connected, and needs 
   assert.deepEqual([state, problems], [["offline", "never-connected"], ["node-unreachable r1"]]);
 });
 
+test("a remote node without a key needs an invitation", () => {
+  const { status, states, state } = examine({
+    properties: { "systole-voters": "1 2 3" },
+    states: [member(1, ["web"]), ...OTHERS],
+  });
+  assert.deepEqual(state, ["offline", "not-joined"]);
+  assert.deepEqual(
+    problemsOf(status, states).map(({ command }) => command),
+    ["systole remote invite r1"],
+  );
+});
+
 test("a remote node that an operator has disabled is no problem", () => {
   const disabled = resource("r1", pairs("meta_attributes", "m", { "target-role": "Stopped" }));
   const { status, problems } = examine({
