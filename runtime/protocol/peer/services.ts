@@ -20,12 +20,12 @@ const MAX_UNDER_WAY = 1_000_000;
 const parameters = Type.Record(Type.String(), Type.String());
 const milliseconds = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
-const resourceSchema = Type.Object(
+export const resourceSchema = Type.Object(
   { id: cibName, class: cibName, provider: Type.Optional(cibName), type: cibName },
   closed,
 );
 
-const operationSchema = Type.Object(
+export const operationSchema = Type.Object(
   {
     transitionKey: id,
     operationKey: cibName,
