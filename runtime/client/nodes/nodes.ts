@@ -1,3 +1,5 @@
+// Standby, maintenance and attributes of nodes.
+
 import {
   maintenanceEdits,
   nodeAttributeEdits,

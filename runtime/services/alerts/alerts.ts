@@ -21,7 +21,7 @@ import type { FenceRecord } from "../fencer/types.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attribute-changes.ts";
-import { Degradations } from "./degradations.ts";
+import { OwnedDegradations } from "./degradations.ts";
 import {
   type AlertEvent,
   attributeChanged,
@@ -81,7 +81,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #sender: string;
   /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
-  readonly #degradations = new Degradations();
+  readonly #degradations: OwnedDegradations;
   readonly #remotes = new RemoteNodeAlerts();
   readonly #outages = new Outages();
   /** The last established quorum state. */
@@ -102,6 +102,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   constructor(config: AlertsConfig) {
     this.#config = config;
+    this.#degradations = new OwnedDegradations(config.self);
     this.#sender = this.#nodeOf(config.self).name;
   }
 
@@ -250,8 +251,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   #announceHealth(nowMs: number): void {
     if (this.#cib === undefined) return;
-    for (const change of this.#degradations.changes(this.#cib, `${this.#config.self}`, this.#momentAt(nowMs), nowMs)) {
-      const alert = healthChanged(change, this.#sender);
+    for (const change of this.#degradations.changes(this.#cib, this.#momentAt(nowMs), nowMs)) {
+      const node = change.remote ?? this.#sender;
+      const alert = healthChanged(change, node);
       const [code, severity] =
         change.degraded === undefined ? (["recovered", "info"] as const) : (["degraded", "warning"] as const);
       const event = {
@@ -259,7 +261,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         code,
         text: alert.text,
         severity,
-        node: this.#sender,
+        node,
         resource: change.resource,
       };
       this.#effects.push({ type: "event", event });

@@ -10,6 +10,7 @@ import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
+import { INCARNATION } from "../../../model/status/nodes.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { TransitionGraph } from "../../transition.ts";
@@ -17,8 +18,7 @@ import { metaOf } from "../transition/operations.ts";
 import { activeResources, historyPath } from "./history.ts";
 import { keepLockEdits } from "./shutdown-locks.ts";
 
-/** Names the incarnation that a <node_state> describes, so that an earlier one's history is not mistaken for the current one's. */
-export const INCARNATION = "systole-incarnation";
+export { INCARNATION };
 
 /** INCARNATION.MACHINE.BOOT. May belong to a later incarnation than the <node_state> describes. */
 export const BOOT = "systole-boot";

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { reportAttribute } from "../../../../runtime/model/records/resource-report.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
 import { statesOf } from "../../../../runtime/model/status/states.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
@@ -64,7 +65,7 @@ test("alerts name the remote node for its operations and its loss", () => {
   const cluster = new RemoteCluster(configuration() + alerts);
   const told: string[] = [];
   cluster.onAlertCall = (_, { alert }) => {
-    if (alert?.node === "r1")
+    if (alert !== undefined && "node" in alert && alert.node === "r1")
       told.push(
         alert.kind === "node"
           ? alert.state
@@ -81,5 +82,16 @@ test("alerts name the remote node for its operations and its loss", () => {
   assert.deepEqual(
     told.filter((one) => one !== "monitor web"),
     ["member", "start web", "lost", "fencing"],
+  );
+});
+
+test("the owner announces a service that is degraded on its remote node", () => {
+  const cluster = running();
+  const value = JSON.stringify({ degraded: "its disk is slow" });
+  cluster.tellDaemon({ type: "attribute", name: reportAttribute("web"), value, dampeningMs: 0 });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(
+    cluster.events.flatMap(({ code, node }) => (code === "degraded" ? node : [])),
+    ["r1"],
   );
 });
