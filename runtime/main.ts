@@ -12,6 +12,7 @@ import { serveMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi, statusOf } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { ReadinessService } from "./api/readiness/service.ts";
+import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
@@ -29,6 +30,7 @@ import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
+import { pluginSettings } from "./node/config/plugin-settings.ts";
 import { freeMiB, watchDiskSpace } from "./node/diagnostics/disk-space.ts";
 import { watchForeignManagers } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { checkMachine } from "./node/diagnostics/health-check.ts";
@@ -41,7 +43,8 @@ import { openNetwork } from "./node/network/address-wait.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
 import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
-import { type NodeEnd, NodeHost } from "./node/node-host.ts";
+import { NodeHost } from "./node/node-host.ts";
+import type { NodeEnd } from "./node/node-host-deps.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
@@ -107,20 +110,12 @@ interface NodeStart {
   readonly startedMs: number;
 }
 
-const POWER_DOMAIN = "SYSTOLE_POWER_DOMAIN";
-
 function exitPromise() {
   let onEnd: (end: NodeEnd) => void = () => {};
   const ended = new Promise<NodeEnd>((resolve) => {
     onEnd = resolve;
   });
   return { ended, onEnd };
-}
-
-/** Processes that agents start inherit this node's power domain, if any; see plugins/fence/process-power.ts. */
-function childEnvironment(): Readonly<Record<string, string>> {
-  const domain = process.env[POWER_DOMAIN];
-  return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
 }
 
 function createMachine(config: NodeConfig, start: NodeStart, initial: StoreInitial, planner: Planner): NodeMachine {
@@ -227,26 +222,9 @@ async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
   return {};
 }
 
-function pluginSettings(config: NodeConfig) {
-  const { self, stateDirectory, plugins, alertFolders, fenceFolders, agentFolders, socket, sandbox } = config;
-  return {
-    nodeName: self.name,
-    stateDirectory,
-    plugins,
-    alertFolders,
-    fenceFolders,
-    agentFolders,
-    agentEnvironment: config.agentEnvironment,
-    socket,
-    sandbox,
-    ...given({ arbiter: config.arbiter }),
-    dropInDirectory: config.dropInDirectory,
-    trustedPlugins: config.trustedPlugins,
-    pluginsBase: config.baseDirectory,
-    version: releaseVersion(),
-    childEnvironment: childEnvironment(),
-    signatures: config.pluginSignatures,
-  };
+function memberPluginSettings(config: NodeConfig) {
+  const { self, alertFolders, fenceFolders, dropInDirectory, arbiter } = config;
+  return { ...pluginSettings(config, self.name), alertFolders, fenceFolders, dropInDirectory, ...given({ arbiter }) };
 }
 
 /** Reports to systemd, if it started the node with a notification socket. */
@@ -401,8 +379,10 @@ async function assemble(
   closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);
   const losses = new NodeLosses();
+  const cluster = clusterView(machine, losses);
+  const redact = (text: string) => secrets.redact(text);
   const plugins = createPluginHost({
-    ...pluginSettings(config),
+    ...memberPluginSettings(config),
     ...given({ audit }),
     fetchBundle: (sha512) => host.fetchBundle(sha512),
     log: ({ level, text, plugin, resource }) => log.write(level, text, { plugin, resource }),
@@ -411,7 +391,7 @@ async function assemble(
     onRecheck: (resource, afterMs, isEvent) => host.agents.recheck(resource, afterMs, isEvent),
     onDiagnosis: (callId, text) => host.agents.diagnose(callId, secrets.redact(text)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
-    cluster: clusterView(machine, losses),
+    cluster,
     readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
   });
   closers.push(() => plugins.close());
@@ -434,7 +414,8 @@ async function assemble(
     onEnd,
     self: self.id,
     version: buildVersion(),
-    redact: (text) => secrets.redact(text),
+    redact,
+    performLinkEffect: (effect) => remotes.perform(effect),
     preflightAgeMs: () => preflights.ageMs,
     checkHealth: async (cib) => {
       const [findings] = await Promise.all([checkMachine(config, cib), renewChecks(self, host, preflights)]);
@@ -443,7 +424,7 @@ async function assemble(
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });
-  const clusterSecrets = startSecretService({ self, host, machine, plugins, files });
+  const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
   closers.push(clusterSecrets.close);
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
   const recorder = await openRecorder({ config, host, log, secrets, history });
@@ -453,7 +434,9 @@ async function assemble(
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
   const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
-  closers.push(await openServers({ ...served, replica: clusterSecrets.replica }, hello));
+  const report = async () => statusOf(served, await network.report());
+  const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
+  closers.push(remotes.close, await openServers({ ...served, replica: clusterSecrets.replica }, hello));
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();

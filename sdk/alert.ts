@@ -32,7 +32,7 @@ export interface AlertFacts {
 /** A node joined or left the cluster. Sent by the coordinator. */
 export interface NodeAlert extends AlertFacts {
   readonly kind: "node";
-  /** Name (CRM_alert_node) and id (CRM_alert_nodeid) of that node. */
+  /** Name (CRM_alert_node) and id (CRM_alert_nodeid) of that node. The id of a remote or guest node is 0. */
   readonly node: string;
   readonly nodeId: number;
   /** (CRM_alert_desc) */

@@ -208,8 +208,10 @@ export interface Attributes {
 /** A node of the cluster. */
 export interface ClusterNode {
   readonly name: string;
-  /** Whether it is a cluster member now. */
+  /** Whether it is a cluster member now, or a remote node that is connected. */
   readonly online: boolean;
+  /** Present for a remote or guest node. It runs resources, but has no vote. */
+  readonly remote?: true;
   /** Present while the node is in maintenance, also after `stop --keep-services`. Its resources are not monitored. */
   readonly maintenance?: true;
   /** For a node that went offline unexpectedly: when this node lost it, in `Date.now()` time. Absent if this node did not observe that. */

@@ -1,7 +1,9 @@
 // Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are recorded as events.
 
+import { given } from "../kernel/objects.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
+import type { RemoteRoute } from "../node/rpc/remote-nodes.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import {
   AGENT_REQUEST_FEATURE_LEVEL,
@@ -18,6 +20,8 @@ export interface AgentRequestDeps {
       | undefined;
     readonly rpc: Pick<PeerRpc, "call">;
   };
+  /** Undefined for a member. */
+  readonly findRemote?: (node: string) => RemoteRoute | undefined;
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }
 
@@ -41,11 +45,12 @@ export async function handleAgentRequest(
 }
 
 async function forward(
-  { host, config }: AgentRequestDeps,
+  { host, config, findRemote }: AgentRequestDeps,
   node: string,
   question: PeerAgentRequest,
 ): Promise<RequestOutcome> {
-  const id = config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
+  const remote = findRemote?.(node);
+  const id = remote?.owner ?? config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
   const member = host.standing?.view.members.find((one) => one.id === id);
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
   if (member.featureLevel < AGENT_REQUEST_FEATURE_LEVEL) {
@@ -57,6 +62,11 @@ async function forward(
     return { outcome: "refused", code: "node-too-old", reason };
   }
   // Never retried: an action need not be idempotent.
-  const result = await host.rpc.call(member.id, "agent", { question }, question.timeoutMs);
+  const result = await host.rpc.call(
+    member.id,
+    "agent",
+    { question, ...given({ remote: remote?.name }) },
+    question.timeoutMs,
+  );
   return result?.outcome ?? { outcome: "refused", code: "timeout", reason: `${node} did not answer in time.` };
 }

@@ -95,7 +95,7 @@ function runsInNode(placement: Placement, isAgent: boolean, cib: Element): boole
   return placement === "node" || (placement === "node-for-agents" && isAgent);
 }
 
-function hasAtMost(root: Element, limit: number): boolean {
+export function hasAtMost(root: Element, limit: number): boolean {
   const found = [root];
   for (const { children } of found) {
     if (found.length + children.length > limit) return false;

@@ -1,24 +1,32 @@
 // Builds the result of the API method `fencing`: the power state of each node, as all members read it through their fence devices.
 
+import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
+import { lastWritten } from "../model/cib/moment.ts";
 import type { PowerView } from "../node/rpc/power-status.ts";
 import { isSameMachine, type MachineIdentity } from "../os/machine-identity.ts";
 import type { FencingBoard } from "../protocol/control/fencing-board.ts";
 import type { PowerReading } from "../protocol/peer/power-status.ts";
+import { fenceTargets } from "../services/fence-coverage.ts";
 
-/** Grouped by node, device and reader. `nodes` lists all configured nodes. */
+/** Grouped by node, device and reader. `nodes` lists all configured members; the remote nodes are in `cib`. */
 export function fencingBoard(
   nodes: readonly { readonly id: NodeId; readonly name: string }[],
   views: readonly PowerView[],
+  cib: Element,
 ): FencingBoard {
   const nameOf = (id: NodeId): string => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
   const namesOf = (hasResponded: boolean): string[] =>
     views.filter(({ readings }) => (readings !== undefined) === hasResponded).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));
   return {
-    nodes: nodes.map(({ id, name }) => {
-      const self = views.find(({ from }) => from === id)?.self ?? {};
+    nodes: fenceTargets(
+      cib,
+      lastWritten(cib),
+      nodes.map(({ name }) => name),
+    ).map((name) => {
+      const self = views.find(({ from }) => nameOf(from) === name)?.self ?? {};
       return {
         name,
         devices: devicesOf(

@@ -2,9 +2,11 @@
 
 import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";
+import { remoteNodes } from "../model/cib/remote-nodes.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
+import { isDisabledNode, isRemote } from "../model/status/remote-nodes.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
-import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
+import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";
 import { releaseVersion } from "../os/version.ts";
@@ -67,11 +69,29 @@ function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): M
   ];
 }
 
+/** Apart from `systole_node_online`, whose sum is the number of members. */
+function remoteMetrics(nodes: readonly NodeStatus[]): Metric[] {
+  const wanted = nodes.filter((node) => !isDisabledNode(node));
+  const online = wanted.map(({ name: node, kind, state }) => ({ labels: { node, kind }, value: state === "online" }));
+  const owners = nodes.flatMap(({ name: node, connection }) =>
+    connection?.owner === undefined ? [] : { labels: { node, owner: connection.owner }, value: 1 },
+  );
+  return [
+    gauge(
+      "systole_remote_node_online",
+      "1 when the remote or guest node is connected. Disabled nodes are left out.",
+      ...online,
+    ),
+    gauge("systole_remote_node_owner", "1 for the member that holds the connection of the node.", ...owners),
+  ];
+}
+
 function clusterMetrics(status: ClusterStatus): Metric[] {
   const { quorum, nodes, resources, failures, maintenance, problems } = status;
+  const members = nodes.filter((node) => !isRemote(node));
   // A node that has left services running is not lost, and will not be fenced.
-  const each = (state: string) =>
-    nodes.map(({ name, state: is, leftRunning }) => ({ labels: { node: name }, value: is === state && !leftRunning }));
+  const each = (state: string, some = nodes) =>
+    some.map(({ name, state: is, leftRunning }) => ({ labels: { node: name }, value: is === state && !leftRunning }));
   const having = (member: "unfenceable" | "diskFreeBelowMiB") =>
     nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
   return [
@@ -85,7 +105,8 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     gauge("systole_votes", "Votes of this part of the cluster.", { value: quorum.votes }),
     gauge("systole_expected_votes", "Votes of the whole cluster.", { value: quorum.expectedVotes }),
     gauge("systole_maintenance", "1 while the whole cluster is in maintenance.", { value: maintenance }),
-    gauge("systole_node_online", "1 when the node is in the cluster.", ...each("online")),
+    gauge("systole_node_online", "1 when the member is in the cluster.", ...each("online", members)),
+    ...remoteMetrics(nodes.filter(isRemote)),
     gauge("systole_node_unclean", "1 when the node is lost and not fenced yet.", ...each("unclean")),
     gauge(
       "systole_node_unfenceable",
@@ -173,8 +194,8 @@ function roleMetrics({ resources }: ClusterStatus): Metric[] {
 }
 
 /** Every fence series exists from the start: Prometheus sees no increase in one that first appears with the value 1. */
-function countedMetrics({ nodes }: StatusReport, { fences, fenceDurations, operations }: Statistics): Metric[] {
-  const fenced = nodes.flatMap(({ name: node }) =>
+function countedMetrics({ nodes, cib }: StatusReport, { fences, fenceDurations, operations }: Statistics): Metric[] {
+  const fenced = [...nodes, ...remoteNodes(cib).values()].flatMap(({ name: node }) =>
     FENCE_RESULTS.map((result) => ({ labels: { node, result }, value: fences.get(node)?.get(result) ?? 0 })),
   );
   return [

@@ -33,6 +33,7 @@ import { collectOutput } from "../node/rpc/output.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
+import { collectRemoteOutput, collectRemoteTrials, findRemoteRoute } from "../node/rpc/remote-nodes.ts";
 import type { SecretReplica } from "../node/secrets/replica.ts";
 import { changedAt, documentAt, historyOf } from "../node/store/history.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
@@ -97,7 +98,10 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     ...pluginList,
     "agent-request": (request, { user }) => {
       if (request.call.verb === "action") refuseWhenStopping();
-      return handleAgentRequest(deps, { ...request, who: recordedWho(request.who, user) });
+      return handleAgentRequest(
+        { ...deps, findRemote: (node) => findRemoteRoute(host, node) },
+        { ...request, who: recordedWho(request.who, user) },
+      );
     },
     backup: () => ({
       cluster: deps.config.cluster,
@@ -130,7 +134,9 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       transport: deps.config.transport.name,
       nodes: await collectLinks(host.rpc, deps.config.nodes, host.standing?.view.members ?? []),
     }),
-    "resource-output": (query) => collectOutput(host.rpc, deps.config.nodes, host.standing?.view.members ?? [], query),
+    "resource-output": async (query) =>
+      (await collectRemoteOutput(host, query)) ??
+      (await collectOutput(host.rpc, deps.config.nodes, host.standing?.view.members ?? [], query)),
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
@@ -216,7 +222,7 @@ function readHandlers(deps: NodeApiDeps) {
     fencing: async (_, caller) => {
       const powers = await collectPowers(host.rpc);
       deps.readiness.devicesRead();
-      return await redacted(fencingBoard(config.nodes, powers), caller);
+      return await redacted(fencingBoard(config.nodes, powers, host.cib), caller);
     },
     observations: async (_, caller) =>
       await redacted({ observations: (await deps.readiness.observe()).map(({ observation }) => observation) }, caller),
@@ -315,9 +321,10 @@ async function trialOnAllMembers(
   const level = trial.purpose === "active" ? LIFECYCLE_FEATURE_LEVEL : PURPOSE_FEATURE_LEVEL;
   const older = members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => id);
   const others = collectTrials(host.rpc, trial, older);
+  const remotes = collectRemoteTrials(host, trial);
   const own = await plugins.trust.prove(trial);
   const results = await others;
-  const nodes = config.nodes
+  const ofMembers = config.nodes
     .filter(({ id }) => id !== config.self.id)
     .map(({ id, name }) => {
       const text = older.includes(id)
@@ -326,6 +333,7 @@ async function trialOnAllMembers(
       const { state = "absent" as const, text: result = text } = results.find((one) => one.id === id) ?? {};
       return { node: name, state, text: result };
     });
+  const nodes = [...ofMembers, ...(await remotes)];
   const good = own.good && nodes.every(({ state }) => state === "proven" || state === "absent");
   return { ...own, good, nodes };
 }

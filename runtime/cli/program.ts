@@ -29,6 +29,7 @@ const COMMANDS: readonly Entry[] = [
   ["resource", async (io) => (await import("./commands/resource/command.ts")).resourceCommand(io)],
   ["standby online maintenance stop", async (io) => (await import("./commands/node/command.ts")).nodeCommands(io)],
   ["member", async (io) => (await import("./commands/member/command.ts")).memberCommand(io)],
+  ["remote", async (io) => (await import("./commands/remote/command.ts")).remoteCommand(io)],
   ["attribute", async (io) => (await import("./commands/node/command.ts")).attributeCommand(io)],
   ["property", async (io) => (await import("./commands/options/command.ts")).propertyCommand(io)],
   ["defaults", async (io) => (await import("./commands/options/command.ts")).defaultsCommand(io)],

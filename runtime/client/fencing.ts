@@ -1,6 +1,6 @@
 // Fences nodes on an operator's request, and checks that every node could be fenced.
 
-import { findNode } from "../model/edits/plan.ts";
+import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow, refused } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
@@ -50,7 +50,7 @@ async function confirmedNode(
   // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never means another node.
   const report = await queryReport(connection);
   const { cib, nodes } = report;
-  const node = nodes.some((one) => one.name === name) ? name : orThrow(findNode(cib, name)).name;
+  const node = nodes.some((one) => one.name === name) ? name : orThrow(findAnyNode(cib, name)).name;
   if (isRemoved) await warnOfDeparture(connection, report, node, onDanger);
   if (confirmNode && !(await confirmNode(node))) throw refused("not-confirmed", `Nothing was done to ${node}.`);
   return node;

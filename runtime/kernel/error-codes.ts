@@ -72,6 +72,7 @@ export const ERROR_CODES = {
   "no-answer": ["unavailable", "The node did not respond in time."],
   "connection-lost": ["unavailable", "The connection to the node was closed."],
   "socket-permission": ["permission", "This user may not open the control socket."],
+  "remote-node": ["unavailable", "This machine is a remote node. The command works only on a member."],
   "not-allowed": ["permission", "This user may not perform the operation."],
   "api-version": ["unavailable", "Client and node have incompatible control API versions."],
   "node-too-old": ["unavailable", "A node runs a release that lacks this feature.", "failed"],

@@ -6,6 +6,7 @@ import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
 import { CIB_LIMITS } from "../kernel/limits.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
+import { memberEntries } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import type { Problem } from "./validate/problem.ts";
@@ -63,7 +64,7 @@ export function capacityProblems(cib: Element): Problem[] {
 }
 
 function nodesIn(cib: Element): number {
-  return configSection(cib, "nodes")?.children.length ?? 0;
+  return memberEntries(cib).length;
 }
 
 /** True if scheduling takes too long to block other work. */

@@ -7,18 +7,20 @@ import { given } from "../kernel/objects.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
+import { remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
 import { shutdownLockTexts } from "./records/shutdown-lock.ts";
-import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
+import { Configured } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import type { ResourceOnNode } from "./status/history.ts";
 import { ineffectiveSettings } from "./status/ineffective.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
+import { withRemoteStates } from "./status/remote-nodes.ts";
 import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
 import { nodeRisks } from "./status/risks.ts";
@@ -86,13 +88,23 @@ export function* statusSteps(
   const configured = yield* Configured.of(configuration);
   const read = yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing });
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
-  const { nodes, histories } = markUncleanNodes(left, read, fencing);
+  const members = markUncleanNodes(left, read, fencing);
+  const remotes = remoteNodesIn(configuration);
+  const remoteContext = {
+    remotes,
+    configuration: configuration.element,
+    configured,
+    fencing,
+    isClusterInMaintenance: properties.maintenance,
+  };
+  const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
   const coordinator = coordinatorName(cib, quorumState, nodes);
   // The watchdogs are the device of a cluster that has only the property.
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
-  const tree = yield* resourceTree(configured.tree, withReports(withUncleanMarks(histories, statuses), nodes));
+  const shown = withReports(withUncleanMarks(histories, statuses), nodes);
+  const tree = yield* resourceTree(configured.tree, shown, remotes);
   const risks = nodeRisks(statuses, devices > 0).map(({ text }) => text);
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
@@ -248,15 +260,6 @@ function quorumStatus(
   return { quorate, primary: quorate, established: true, votes, expectedVotes: members.length, reason, acceptsLoss };
 }
 
-/** Remote nodes, guest nodes (VMs) and bundle nodes, by name. */
-function connections(configured: Configured, histories: readonly ResourceOnNode[]): Map<string, Connection> {
-  const found = new Map(configured.connections);
-  for (const { base, agent } of histories) {
-    if (agent === REMOTE_AGENT && !found.has(base)) found.set(base, { resource: base, guest: true });
-  }
-  return found;
-}
-
 interface NodeStatusContext {
   readonly coordinator: string | undefined;
   readonly localNode: string | undefined;
@@ -271,25 +274,19 @@ function nodeStatuses(
   context: NodeStatusContext,
 ): NodeStatus[] {
   const running = new Map<string, number>();
-  const remote = connections(configured, histories);
-  const active = new Set<string>();
   const stopFailed = new Map<string, string>();
   for (const history of histories) {
-    if (history.activity.role !== "Stopped") {
-      running.set(history.node, (running.get(history.node) ?? 0) + 1);
-      if (remote.size > 0) active.add(history.base);
-    }
+    if (history.activity.role !== "Stopped") running.set(history.node, (running.get(history.node) ?? 0) + 1);
     if (history.stopFailed && configured.fencesOnFailedStop(history)) stopFailed.set(history.node, history.id);
   }
-  const all = nodes.map((node): NodeStatus => {
-    const connection = remote.get(node.name);
-    remote.delete(node.name);
+  return nodes.map((node): NodeStatus => {
     const attributes = Object.fromEntries([...node.attributes].sort(([a], [b]) => (a < b ? -1 : 1)));
     const version = node.nodeState?.attributes[RELEASE];
     const gap = context.unfenceable?.get(node.name);
     const flags = {
       ...given({
         version,
+        connection: node.connection,
         leftRunning: node.leftRunning,
         restartedUnclean: node.restartedUnclean,
         unfenceable: gap?.text,
@@ -303,8 +300,7 @@ function nodeStatuses(
       running: running.get(node.name) ?? 0,
       attributes,
     };
-    if (connection !== undefined) return remoteStatus(node.id, node.name, connection, active, flags);
-    const kind = node.type === "remote" || node.type === "ping" ? node.type : "member";
+    const kind = kindOf(node);
     const failed =
       context.fencing && (node.state === "online" || node.state === "shutting-down")
         ? stopFailed.get(node.name)
@@ -321,22 +317,11 @@ function nodeStatuses(
     }
     return { id: node.id, name: node.name, kind, state: node.state, ...given({ reason: node.reason }), ...flags };
   });
-  for (const [name, connection] of remote) {
-    const none = { standby: false, maintenance: false, coordinator: false, local: false, attributes: {} };
-    all.push(remoteStatus(name, name, connection, active, { ...none, running: running.get(name) ?? 0 }));
-  }
-  return all;
 }
 
-function remoteStatus(
-  id: string,
-  name: string,
-  connection: Connection,
-  active: ReadonlySet<string>,
-  flags: Omit<NodeStatus, "id" | "name" | "kind" | "state" | "reason">,
-): NodeStatus {
-  const state = active.has(connection.resource) ? "online" : "offline";
-  return { id, name, kind: connection.guest ? "guest" : "remote", state, ...flags };
+function kindOf({ type, connection }: NodeFacts): NodeStatus["kind"] {
+  if (type === "remote") return connection?.host === undefined ? "remote" : "guest";
+  return type === "ping" ? type : "member";
 }
 
 const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;

@@ -4,7 +4,6 @@
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
-import type { NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { editsTickets } from "../model/edits/ticket.ts";
@@ -15,7 +14,6 @@ import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
-import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
 import type { RiskChange } from "../services/alerts/events.ts";
@@ -26,10 +24,10 @@ import type { CoordinatorRequest, NodeEffect, NodeInput, PlanRequest, RequestOut
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import type { UntimedEvent } from "../services/node-events.ts";
+import type { LinkInput } from "../services/remote/contract.ts";
 import { AgentLink } from "./agent-link.ts";
-import type { NodeSettings } from "./config/node-settings.ts";
 import { EventLog } from "./events/event-log.ts";
-import { NodeEvents, type NodeEventsDeps } from "./events/node-events.ts";
+import { NodeEvents } from "./events/node-events.ts";
 import { createPowerCheck } from "./fencing/power-check.ts";
 import { createPowerMonitor, type PowerMonitor } from "./fencing/power-monitor.ts";
 import { sendReset } from "./fencing/sbd-disk.ts";
@@ -38,45 +36,18 @@ import { Inbox } from "./network/inbox.ts";
 import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
 import { forwardToNetwork } from "./network/worker-effects.ts";
-import type { NetworkLink, NetworkMessage } from "./network/worker-link.ts";
+import type { NetworkMessage } from "./network/worker-link.ts";
+import type { NodeEnd, NodeHostDeps } from "./node-host-deps.ts";
 import { OwnResources } from "./own-resources.ts";
 import { PlanCauses } from "./planner/causes.ts";
-import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
 import { PluginDemand } from "./plugin-demand.ts";
 import { serveActivity } from "./rpc/activity.ts";
 import { bundleFetcher } from "./rpc/bundles.ts";
 import { serveObservations } from "./rpc/observations.ts";
 import { PeerRpc } from "./rpc/peer-rpc.ts";
-import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
+import { serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
-import type { Store } from "./store/store.ts";
-import type { TicketFile } from "./store/ticket-file.ts";
-
-export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
-  readonly machine: NodeMachine;
-  readonly network: NetworkLink;
-  readonly store: Store;
-  readonly ticketFile: Pick<TicketFile, "save" | "flush">;
-  readonly plugins: PluginHost;
-  readonly planner: Planner;
-  readonly version: string;
-  readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
-  readonly self: NodeId;
-  readonly mainSilenceMs: number;
-  readonly preflightAgeMs: () => number;
-  /** Called once everything here has stopped. The process must exit with this code. */
-  readonly onEnd: (end: NodeEnd) => void;
-}
-
-export interface NodeEnd {
-  readonly code: number;
-  readonly text: string;
-  /** Also kill the processes that the node has started. */
-  readonly withServices: boolean;
-  /** The process goes on with a new incarnation instead of exiting. */
-  readonly restarts?: boolean;
-}
 
 export class NodeHost {
   readonly events = new EventLog();
@@ -283,6 +254,10 @@ export class NodeHost {
     this.#driver.input({ type: "risk", change });
   }
 
+  linkInput(input: LinkInput): void {
+    this.#driver.input(input);
+  }
+
   /** Records an event of a plugin or an operator. */
   emit(event: UntimedEvent): void {
     this.#recorder.add({ ...event, epochMs: epochMs() });
@@ -317,6 +292,12 @@ export class NodeHost {
         break;
       case "roster":
         this.#deps.settings.perform(effect);
+        break;
+      case "link-dial":
+      case "link-attached":
+      case "link-send":
+      case "link-close":
+        this.#deps.performLinkEffect(effect);
         break;
       case "devices-in-use":
         plugins.devicesInUse(effect.uses);

@@ -2,7 +2,7 @@
 
 import { monitoredRole } from "../services/availability/sightings.ts";
 import type { PluginCall, PluginOutcome } from "../services/calls.ts";
-import type { OperationResult } from "../services/messages.ts";
+import type { OperationResult } from "../services/operation.ts";
 import type { Statistics } from "./statistics.ts";
 
 export interface ResourceObserver {

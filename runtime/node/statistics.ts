@@ -2,7 +2,7 @@
 
 import type { ResourceIdentity } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/types.ts";
-import type { OperationResult } from "../services/messages.ts";
+import type { OperationResult } from "../services/operation.ts";
 
 /** The upper bounds of the buckets, from a quick monitor to the recovery of a database. */
 export const BUCKETS_MS: readonly number[] = [10, 100, 500, 1_000, 5_000, 20_000, 60_000, 300_000];

@@ -5,6 +5,9 @@ export const DEFAULT_SOCKET = "/run/systole/control.sock";
 /** A node's configuration and key. */
 export const DEFAULT_DIRECTORY = "/etc/systole";
 
+/** The configuration of a remote node's daemon. */
+export const DEFAULT_REMOTE_CONFIG = `${DEFAULT_DIRECTORY}/remote.json`;
+
 /** Each has one subdirectory of OCF agents for each provider. */
 export const AGENT_DIRECTORIES: readonly string[] = ["/usr/lib/ocf/resource.d"];
 

@@ -8,6 +8,7 @@ export type { FetchedBundle, PluginOffer, PluginProof, PluginVerification } from
 export type {
   ArbiterSetting,
   CallInFlight,
+  ClusterReader,
   ClusterView,
   OpenedTransport,
   PluginEvent,

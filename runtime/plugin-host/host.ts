@@ -20,9 +20,10 @@ import type { InstanceDeps } from "./calls/instance.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
-import { startedParameters } from "./calls/started.ts";
+import { openStartRecords, startedParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { Watches } from "./calls/watches.ts";
+import { ownAttribute } from "./capabilities/cluster.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
@@ -250,7 +251,7 @@ function withRecorder(options: PluginHostOptions): {
 }
 
 function openReports({ cluster, nodeName, onAttribute }: PluginHostOptions): ReportPublisher {
-  return new ReportPublisher({ get: (name) => cluster?.attribute(nodeName, name), set: onAttribute });
+  return new ReportPublisher({ get: (name) => ownAttribute(cluster, nodeName, name), set: onAttribute });
 }
 
 /** Adds tracing and report publishing, which real calls have and update tests do not. */
@@ -333,6 +334,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     },
     expectResources: () => residency.expectResources(),
     isIdle: (resource) => residency.isIdle(resource),
+    startedResources: () => openStartRecords(states).resources(),
     startedParameters: () => startedParameters(deps.states),
     followMovedSecrets: (configuredValue) => agents.followMovedSecrets(configuredValue),
     output: daemons.output,

@@ -5,7 +5,7 @@ import { nowMs as hostNowMs } from "../os/clock.ts";
 import type { AgentCall, AgentOutcome } from "../services/calls.ts";
 import { type ExitStatus, exitStatusOf } from "../services/executor/ocf.ts";
 import { agentCall, OperationRun } from "../services/executor/run.ts";
-import type { Operation } from "../services/messages.ts";
+import type { Operation } from "../services/operation.ts";
 
 export async function runOperation(
   operation: Operation,

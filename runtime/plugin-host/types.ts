@@ -69,16 +69,27 @@ export interface SandboxPolicy {
   readonly deno?: string;
 }
 
-/** A read-only view of the cluster, backed by the CIB. */
-export interface ClusterView {
-  nodes(): readonly ClusterNode[];
+type Awaitable<Value> = Value | Promise<Value>;
+
+/** Reads the cluster's state for plugins. A remote node has to ask a member. */
+export interface ClusterReader {
+  nodes(): Awaitable<readonly ClusterNode[]>;
   /** The instances of the resource's clone. */
-  instances(resource: string): readonly RunningInstance[];
-  attribute(node: string, name: string): string | undefined;
+  instances(resource: string): Awaitable<readonly RunningInstance[]>;
+  /** Never a promise for the host's own node. */
+  attribute(node: string, name: string): Awaitable<string | undefined>;
   /** The committed record of the resource (`ctx.record`). Absent where records cannot be kept. */
-  record?(resource: string): string | undefined;
+  record?(resource: string): Awaitable<string | undefined>;
   /** The names of the parameters that the configuration sets for single operations of the resource. */
   operationParameters?(resource: string): ReadonlySet<string>;
+}
+
+/** A reader that is backed by the CIB. */
+export interface ClusterView extends ClusterReader {
+  nodes(): readonly ClusterNode[];
+  instances(resource: string): readonly RunningInstance[];
+  attribute(node: string, name: string): string | undefined;
+  record?(resource: string): string | undefined;
 }
 
 export interface PluginHostOptions {
@@ -123,7 +134,7 @@ export interface PluginHostOptions {
   /** Without it, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
   /** Without it, `ctx.cluster` is refused. */
-  readonly cluster?: ClusterView;
+  readonly cluster?: ClusterReader;
   /**
    * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves, `cluster.record` is up to date. Rejects,
    * with a sentence, without quorum and when the outcome is unknown.
@@ -203,6 +214,8 @@ export interface PluginHost {
   expectResources(): void;
   /** Whether a call for this resource would have to start its agent's process. */
   isIdle(resource: AgentCall["resource"]): boolean;
+  /** The resources that have a start record. */
+  startedResources(): readonly AgentCall["resource"][];
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
   /** Puts the configured text into the start records where it means the same as the recorded one, by a secret of the cluster. */

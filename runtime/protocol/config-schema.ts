@@ -1,4 +1,4 @@
-// Schema of a node's configuration file.
+// Schemas of the configuration files of members and of remote nodes.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -127,3 +127,40 @@ export const configSchema = Type.Object(
 );
 
 export type ConfigFile = Static<typeof configSchema>;
+
+/** The keys that mean the same on a remote node. */
+const machineSchema = Type.Pick(configSchema, [
+  "cluster",
+  "keyFile",
+  "stateDirectory",
+  "socket",
+  "plugins",
+  "trustedPlugins",
+  "agentFolders",
+  "agentEnvironment",
+  "audit",
+  "sandbox",
+  "pluginSignatures",
+  "log",
+]);
+
+export type MachineFile = Static<typeof machineSchema>;
+
+export const remoteConfigSchema = Type.Object(
+  {
+    ...machineSchema.properties,
+    node: name,
+    listen: Type.Optional(
+      Type.Object(
+        {
+          address: Type.Optional(Type.String({ minLength: 1 })),
+          port: Type.Optional(Type.Integer({ minimum: 1, maximum: 65_535 })),
+        },
+        closed,
+      ),
+    ),
+  },
+  closed,
+);
+
+export type RemoteConfigFile = Static<typeof remoteConfigSchema>;

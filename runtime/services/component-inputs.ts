@@ -11,6 +11,7 @@ import type { ExecutorInput } from "./executor/executor.ts";
 import type { FencerInput } from "./fencer/fencer.ts";
 import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
 import type { UntimedEvent } from "./node-events.ts";
+import type { ConnectionsInput } from "./remote/effects.ts";
 import type { RosterInput } from "./roster/roster.ts";
 import type { TicketsInput } from "./tickets/tickets.ts";
 import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
@@ -31,6 +32,7 @@ export type ComponentInput =
   | { readonly part: "kernel"; readonly input: KernelInput }
   | { readonly part: "controller"; readonly input: ControllerInput }
   | { readonly part: "executor"; readonly input: ExecutorInput }
+  | { readonly part: "connections"; readonly input: ConnectionsInput }
   | { readonly part: "fencer"; readonly input: FencerInput }
   | { readonly part: "attributes"; readonly input: AttributesInput }
   | { readonly part: "alerts"; readonly input: AlertsInput }
@@ -47,6 +49,7 @@ export const COMPONENTS = [
   "tickets",
   "kernel",
   "executor",
+  "connections",
   "fencer",
   "attributes",
   "controller",

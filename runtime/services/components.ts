@@ -17,6 +17,7 @@ import { Controller } from "./controller/controller.ts";
 import { withLocksOf } from "./controller/status/shutdown-locks.ts";
 import { voteDelayMs } from "./even-split.ts";
 import { Executor } from "./executor/executor.ts";
+import type { OperationDigest } from "./executor/history.ts";
 import { cachingDigest } from "./executor/operation-digest.ts";
 import { mergeNodeState, ownNodeState } from "./executor/own-state.ts";
 import { FenceRace } from "./fencer/fence-race.ts";
@@ -24,6 +25,8 @@ import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { secretsTooNew, settingTooNew } from "./older-members.ts";
+import { Connections } from "./remote/connections.ts";
+import type { ConnectionsConfig } from "./remote/effects.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
@@ -34,6 +37,7 @@ export class Components {
   readonly kernel: Kernel;
   readonly controller: Controller;
   readonly executor: Executor;
+  readonly connections: Connections;
   readonly fencer: Fencer;
   readonly fenceRace: FenceRace;
   readonly attributes: Attributes;
@@ -72,17 +76,10 @@ export class Components {
       },
       initial,
     );
-    this.executor = new Executor({
-      self,
-      name: this.#name,
-      incarnation,
-      digest,
-      nextCallId,
-      injectedBug,
-      recorded: isBugInjected(config, "records-not-reported") ? [] : config.recorded,
-      gatherMonitors: config.gatherMonitors === true,
-      operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
-    });
+    const executorConfig = this.#executorConfig(digest);
+    const recorded = isBugInjected(config, "records-not-reported") ? [] : config.recorded;
+    this.executor = new Executor({ ...executorConfig, incarnation, recorded });
+    this.connections = new Connections(executorConfig, this.kernel.cib);
     this.fenceRace = new FenceRace({ self, quorum, detectionTimeoutMs });
     this.fencer = new Fencer({
       self,
@@ -125,6 +122,20 @@ export class Components {
     this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, injectedBug }, this.kernel.cib);
   }
 
+  /** What this node's executor has in common with those of its remote nodes. */
+  #executorConfig(digest: OperationDigest): ConnectionsConfig {
+    const { self, injectedBug, gatherMonitors = false } = this.config;
+    return {
+      self,
+      name: this.#name,
+      digest,
+      nextCallId: () => this.nextCallId(),
+      injectedBug,
+      gatherMonitors,
+      operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
+    };
+  }
+
   /** Changes requested by a component of the coordinator itself bypass the guard. */
   #admit(change: ProposedChange): Element | ConfigurationProblem {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
@@ -150,6 +161,7 @@ export class Components {
       this.rules.deadlineMs(),
       this.controller.deadlineMs(),
       this.executor.deadlineMs(),
+      this.connections.deadlineMs(),
       this.fencer.deadlineMs(),
       this.attributes.deadlineMs(),
       this.alerts.deadlineMs(),

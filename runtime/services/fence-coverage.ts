@@ -4,6 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { propertiesIn } from "../model/cib/properties.ts";
+import { remoteNodesIn } from "../model/cib/remote-nodes.ts";
 import { agentRefusal, PLUG_PARAMETERS, plugArgument, SBD_ADVICE } from "../model/fence-agents.ts";
 import { isFenceAgent } from "../model/plugin-kinds.ts";
 import type { FenceAdvice } from "../model/status/schema.ts";
@@ -18,14 +19,20 @@ type Gaps = ReadonlyMap<string, FenceGap>;
 
 const known = new WeakMap<Configuration, { readonly nodes: string; readonly gaps: Gaps }>();
 
-/** Empty if fencing is disabled or there is only one node. */
+/** The members, and the remote nodes that a device must fence. A guest is fenced through its host. */
+export function fenceTargets(cib: Element, moment: Moment, members: readonly string[]): string[] {
+  const remotes = [...remoteNodesIn(configurationAt(cib, moment)).values()];
+  return [...members, ...remotes.filter(({ kind }) => kind === "remote").map(({ name }) => name)];
+}
+
+/** Among the members `nodes` and the remote nodes. Empty if fencing is disabled. A single member needs no fencing. */
 export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly string[]): Steps<Gaps> {
   const configuration = configurationAt(cib, moment);
   const gaps = new Map<string, FenceGap>();
-  if (!propertiesIn(configuration).fencingEnabled || nodes.length < 2) return gaps;
+  if (!propertiesIn(configuration).fencingEnabled) return gaps;
   const before = known.get(configuration);
   if (before?.nodes === nodes.join(" ")) return before.gaps;
-  for (const target of nodes) {
+  for (const target of fenceTargets(cib, moment, nodes.length < 2 ? [] : nodes)) {
     const { gap } = usableLevels(cib, moment, target, nodes);
     if (gap !== undefined) gaps.set(target, gap);
     yield;
@@ -106,7 +113,7 @@ export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string
     const argument = isFenceAgent(device.type) ? plugArgument(device.settings, PLUG_PARAMETERS) : undefined;
     // With rules, each node may have a plug of its own.
     if (argument?.isFixed !== true || device.byNode !== undefined) return [];
-    const served = nodes.filter((node) => {
+    const served = fenceTargets(cib, moment, nodes).filter((node) => {
       if (!serves(device, node)) return false;
       const levels = readLevels(cib, node, moment);
       return levels.length === 0 || levels.some(({ devices }) => devices.includes(device.id));

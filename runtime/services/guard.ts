@@ -29,6 +29,7 @@ import { nodeState } from "./attributes/edits.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
+import { ISSUED_EPOCH, OWNER, remoteState, remoteStates } from "./remote/node-state.ts";
 
 export interface GuardConfig extends BugInjection {
   readonly nodes: readonly ConfiguredNode[];
@@ -90,16 +91,29 @@ function targetedNames(edit: CibEdit, previous: Element, next: Element): string[
 }
 
 /** The membership attributes of <node_state>. */
-const MEMBERSHIP = [...Object.keys(DOWN), "uname", INCARNATION, BOOT];
+const MEMBERSHIP = [
+  ...Object.keys(DOWN),
+  "uname",
+  INCARNATION,
+  BOOT,
+  "remote_node",
+  "node_fenced",
+  OWNER,
+  ISSUED_EPOCH,
+];
 
 /** Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean. */
 function refusedStatus(config: GuardConfig, previous: Element, next: Element): string | undefined {
   if (childNamed(previous, "status") === childNamed(next, "status")) return undefined;
   const listed = childrenNamed(childNamed(childNamed(previous, "configuration"), "nodes"), "node");
-  const ids = [...listed.map(({ attributes }) => attributes["id"] ?? ""), ...(committedVoters(previous)?.keys() ?? [])];
+  const ids = [
+    ...[...listed, ...remoteStates(previous)].map(({ attributes }) => attributes["id"] ?? ""),
+    ...(committedVoters(previous)?.keys() ?? []),
+  ];
   for (const id of new Set(ids.map(String))) {
     if (mayChangeState(config, id, previous, next)) continue;
-    const name = config.nodes.find((node) => `${node.id}` === id)?.name ?? `node ${id}`;
+    const name =
+      config.nodes.find((node) => `${node.id}` === id)?.name ?? (remoteState(previous, id) ? id : `node ${id}`);
     return `Only the cluster records whether ${name} is down and what still runs there. Start ${name}, or fence it: "systole fence ${name}".`;
   }
   return undefined;

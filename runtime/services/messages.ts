@@ -7,66 +7,20 @@ import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
-import type {
-  DeviceCall,
-  DeviceOutcome,
-  PluginAbort,
-  PluginCall,
-  PluginOutcome,
-  RequestVerb,
-  ResourceIdentity,
-} from "./calls.ts";
+import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, RequestVerb } from "./calls.ts";
 import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
+import type { Diagnosis, ExecutorOrder, Operation, OperationResult, Recheck } from "./operation.ts";
+import type { LinkEffect, LinkInput } from "./remote/contract.ts";
+import type { RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 import type { SaveTickets } from "./tickets/snapshot.ts";
 
-export interface Operation {
-  /** Pacemaker's transition key: `ACTION:TRANSITION:TARGET_RC:UUID`; also the operation's identity. */
-  readonly transitionKey: string;
-  /** RESOURCE_ACTION_INTERVALMS. */
-  readonly operationKey: string;
-  readonly resource: ResourceIdentity;
-  /** start, stop, monitor, promote, demote, notify, reload-agent, migrate_to, migrate_from. */
-  readonly action: string;
-  readonly intervalMs: number;
-  readonly timeoutMs: number;
-  /** Delay before the first run of a recurring operation (start-delay, interval-origin). */
-  readonly startDelayMs: number;
-  readonly parameters: Readonly<Record<string, string>>;
-  readonly meta: Readonly<Record<string, string>>;
-}
-
-/** A subset of Pacemaker's op-status. `cancelled` operations never started and leave no history. */
-export type OperationStatus = "done" | "cancelled" | "timeout" | "error" | "not-installed";
-
-/** A recurring operation reports one whenever its result changes. */
-export interface OperationResult {
-  readonly operation: Operation;
-  readonly node: NodeId;
-  readonly incarnation: Incarnation;
-  /** Counts the results of this incarnation. */
-  readonly callId: number;
-  /** OCF exit code: 0 ok, 7 not running, 8 running promoted, 9 failed promoted, 1 to 6 errors. */
-  readonly rc: number;
-  readonly status: OperationStatus;
-  readonly reason: string;
-  readonly startedEpochMs: number;
-  readonly execTimeMs: number;
-  readonly queueTimeMs: number;
-}
-
 export type ServiceMessage =
-  | { readonly type: "operation"; readonly operation: Operation }
-  | {
-      readonly type: "operation-cancel";
-      readonly transitionKey: string;
-      readonly resource: string;
-      readonly operationKey: string;
-    }
+  | ExecutorOrder
+  | RemoteOrder
+  | RemoteReport
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** Acknowledges a committed result, which need not be resent. */
-  | { readonly type: "operation-noted"; readonly callId: number }
   /** Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never arrived. */
   | {
       readonly type: "operations-under-way";
@@ -75,9 +29,9 @@ export type ServiceMessage =
       readonly operations: readonly Operation[];
       /** The list goes on in the next message. Only sent to members of level 6. */
       readonly isContinued?: true;
+      /** The list is that of a remote node. It is also sent when the node attaches. */
+      readonly session?: Session;
     }
-  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
-  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
   /** A device call delegated by the coordinator. */
   | { readonly type: "device-call"; readonly call: DeviceCall }
   | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }
@@ -159,6 +113,8 @@ export interface AgentRequest {
   readonly id: string;
   /** The id of a primitive. */
   readonly resource: string;
+  /** For the agent on this remote node instead, whose connection this node owns. */
+  readonly remote?: string;
   readonly verb: RequestVerb;
   readonly meta: Readonly<Record<string, string>>;
   /** Includes the wait for other calls of the resource. */
@@ -173,22 +129,6 @@ export interface RecordReplacement {
   readonly resource: string;
   readonly expected: string | undefined;
   readonly value: string;
-}
-
-/** An agent on this node requests its next recurring monitor within this time. */
-export interface Recheck {
-  readonly type: "recheck";
-  readonly resource: string;
-  readonly afterMs: number;
-  /** Something that the agent watches has changed. Such requests have their own backoff, so they need no minimum pause. */
-  readonly isEvent?: boolean;
-}
-
-/** What the host knows about the service of a resource agent's call that is about to time out. */
-export interface Diagnosis {
-  readonly type: "diagnosis";
-  readonly callId: number;
-  readonly text: string;
 }
 
 /** An event for the log, `status` and the live view. */
@@ -251,6 +191,7 @@ export type NodeInput =
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   | WatchdogReport
   | RosterHostInput
+  | LinkInput
   /** `stalledMs`: how far the machine's time is behind the monotonic clock, because it excludes stalls. */
   | { readonly type: "wall-clock"; readonly epochMs: number; readonly stalledMs?: number }
   /** A local agent sets an attribute of this node, such as its promotion score; null removes it. */
@@ -292,6 +233,7 @@ export type NodeEffect =
   | WatchdogOrder
   | SbdSlotOrder
   | RosterHostEffect
+  | LinkEffect
   | SaveTickets
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }

@@ -2,12 +2,13 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { Machine } from "../kernel/machine.ts";
-import type { ChainPosition, NodeId } from "../kernel/membership/view.ts";
+import type { ChainPosition } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import type { FenceRecord } from "./fencer/types.ts";
 import type { NodeEffect, NodeInput } from "./messages.ts";
+import type { NodeKey } from "./operation.ts";
 
 /** An operation in progress, for `status`. */
 export interface OperationInFlight {
@@ -20,7 +21,7 @@ export interface OperationInFlight {
 export interface AwaitedOperation extends OperationInFlight {
   readonly action: string;
   readonly resource: string;
-  readonly node: NodeId;
+  readonly node: NodeKey;
 }
 
 export interface NodeMachine extends Machine<NodeInput, NodeEffect> {

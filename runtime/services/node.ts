@@ -5,7 +5,6 @@
 import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { EventCoding } from "../kernel/event-codes.ts";
-import { isBugInjected } from "../kernel/injected-bug.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
@@ -17,7 +16,6 @@ import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
-import { type OperationList, OperationLists } from "./controller/transition/operation-lists.ts";
 import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
@@ -30,6 +28,7 @@ import { NodeRequests } from "./node-requests.ts";
 import { refusalForOlderCoordinator } from "./older-members.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { Router } from "./router.ts";
+import { ServiceMessages } from "./service-messages.ts";
 import { SharedRecords } from "./shared-records.ts";
 import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./shutdown.ts";
 import { watchdogCallOf } from "./watchdog/watchdogs.ts";
@@ -51,7 +50,7 @@ class ClusterNode implements NodeMachine {
   #nowMs = 0;
   #epochOffsetMs: number | undefined;
   #previousView: View | undefined;
-  readonly #operationLists = new OperationLists();
+  readonly #messages: ServiceMessages;
   readonly #remoteCalls: RemoteCalls;
   readonly #requests: NodeRequests;
   readonly #records: SharedRecords;
@@ -110,6 +109,12 @@ class ClusterNode implements NodeMachine {
       { name, runId, schedule, options, emit: (effect) => this.#emit(effect) },
       this.#router,
     );
+    this.#messages = new ServiceMessages(config, this.#router, {
+      survivor: this.#survivor,
+      remoteCalls: this.#remoteCalls,
+      requests: this.#requests,
+      onFailing: (from, cause) => this.#report(failingEvent(this.#nameOf(from), cause)),
+    });
   }
 
   get cib(): Element {
@@ -145,8 +150,11 @@ class ClusterNode implements NodeMachine {
   }
 
   get pendingResources(): readonly string[] {
-    const { controller, executor } = this.#router;
-    const all = [...executor.uncommitted, ...controller.awaited];
+    const { controller, executor, connections } = this.#router;
+    const all = [
+      ...[executor, ...connections.executors].flatMap(({ uncommitted }) => uncommitted),
+      ...controller.awaited,
+    ];
     return [...new Set(all.filter(endsRecurring).map(({ resource }) => resource.id))];
   }
 
@@ -245,6 +253,11 @@ class ClusterNode implements NodeMachine {
       case "plugin-outcome":
         this.#pluginOutcome(input);
         break;
+      case "link-opened":
+      case "link-message":
+      case "link-closed":
+        this.#router.post({ part: "connections", input });
+        break;
       case "planned":
         this.#router.post({ part: "controller", input });
         break;
@@ -283,7 +296,7 @@ class ClusterNode implements NodeMachine {
   #setClock(epochMs: number, stalledMs = 0): void {
     this.#epochOffsetMs = epochMs - this.#nowMs;
     this.#router.post({ part: "tickets", input: { type: "wall-clock", epochMs, stalledMs } });
-    for (const part of ["kernel", "controller", "executor", "fencer", "alerts", "arbiter"] as const) {
+    for (const part of ["kernel", "controller", "executor", "connections", "fencer", "alerts", "arbiter"] as const) {
       this.#router.post({ part, input: { type: "wall-clock", epochMs } });
     }
   }
@@ -309,10 +322,14 @@ class ClusterNode implements NodeMachine {
 
   #requestAgent(requested: AgentRequest): void {
     const moment = momentAt(this.#nowMs + (this.#epochOffsetMs ?? 0), this.#config.timeZoneOffsetMinutes);
-    this.#router.post({
-      part: "executor",
-      input: { type: "agent-request", request: configuredRequest(requested, this.cib, moment, this.#name) },
-    });
+    const { remote } = requested;
+    const input = {
+      type: "agent-request",
+      request: configuredRequest(requested, this.cib, moment, remote ?? this.#name),
+    } as const;
+    this.#router.post(
+      remote === undefined ? { part: "executor", input } : { part: "connections", input: { ...input, remote } },
+    );
   }
 
   #pluginOutcome(input: PluginOutcome): void {
@@ -341,83 +358,11 @@ class ClusterNode implements NodeMachine {
   #message(from: NodeId, incarnation: Incarnation, message: Message): void {
     // Only kernel messages have a view.
     if ("view" in message) this.#router.post({ part: "kernel", input: { type: "message", from, message } });
-    else this.#serviceMessage(from, incarnation, message);
-  }
-
-  #operationsReported(from: NodeId, part: OperationList): void {
-    const list = this.#operationLists.add(from, part);
-    if (list === undefined) return;
-    this.#router.post({ part: "attributes", input: { type: "report", from, report: { ...list, node: from } } });
-  }
-
-  #serviceMessage(from: NodeId, incarnation: Incarnation, message: ServiceMessage): void {
-    const fromCoordinator =
-      from === this.standing?.coordinator || isBugInjected(this.#config, "stale-coordinator-goes-on");
-    switch (message.type) {
-      case "operation":
-      case "operation-cancel":
-      case "operation-noted":
-      case "history-clear":
-        // Orders from a former coordinator are stale.
-        if (fromCoordinator && !this.#survivor.isEnding) this.#router.post({ part: "executor", input: message });
-        break;
-      case "operation-result":
-        if (message.result.node === from)
-          this.#router.post({ part: "attributes", input: { type: "report", from, report: message } });
-        break;
-      case "operations-under-way":
-        this.#operationsReported(from, message);
-        break;
-      case "device-call":
-        if (fromCoordinator) this.#remoteCalls.begin(from, incarnation, message.call);
-        break;
-      case "device-abort":
-        this.#remoteCalls.abort(from, incarnation, message.id, message.why);
-        break;
-      case "node-failing":
-        this.#report(failingEvent(this.#nameOf(from), message.cause));
-        this.#router.post({ part: "fencer", input: { ...message, node: from, incarnation } });
-        break;
-      case "fence-records":
-        if (fromCoordinator || this.standing?.coordinator === this.#config.self)
-          this.#router.post({ part: "fencer", input: message });
-        break;
-      case "fences-under-way":
-        if (fromCoordinator) this.#router.post({ part: "fencer", input: { ...message, from } });
-        break;
-      case "device-outcome":
-        this.#router.post({
-          part: "fencer",
-          input: { type: "plugin-outcome", kind: "fence-device", id: message.id, outcome: message.outcome, by: from },
-        });
-        break;
-      case "fence-survived":
-        if (fromCoordinator && message.incarnation === this.#config.incarnation)
-          this.#survivor.begin(message.device, this.#nowMs);
-        break;
-      case "node-files":
-        this.#router.post({ part: "roster", input: { ...message, from } });
-        break;
-      case "reset":
-        this.#router.post({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
-        break;
-      case "attribute":
-        this.#router.post({ part: "attributes", input: { ...message, type: "set", from } });
-        break;
-      case "attribute-receipt":
-        this.#router.post({ part: "attributes", input: message });
-        break;
-      case "request":
-        this.#requests.coordinate(from, message.request);
-        break;
-      case "request-answer":
-        this.#requests.respond(this.#config.self, message.requestId, message.outcome);
-        break;
-    }
+    else this.#messages.receive(from, incarnation, message);
   }
 
   #send(to: NodeId, message: ServiceMessage): void {
-    if (to === this.#config.self) this.#serviceMessage(to, this.#config.incarnation, message);
+    if (to === this.#config.self) this.#messages.receive(to, this.#config.incarnation, message);
     else this.#emit({ type: "send", to, message });
   }
 

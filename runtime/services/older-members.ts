@@ -1,12 +1,14 @@
 // Protects members up to feature level 5 from what they would drop or misread. Their silence would count as a failed operation, and get them fenced.
 
 import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { LEVEL_5_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
+import { REMOTE_AGENT, remoteNodes } from "../model/cib/remote-nodes.ts";
+import { configSection } from "../model/cib/sections.ts";
 import { activatedSettings, withActivations } from "../model/records/activation.ts";
 import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
-import type { Operation } from "./messages.ts";
+import type { Operation } from "./operation.ts";
 import { refusedByUnfencedMode } from "./unfenced.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
@@ -14,6 +16,9 @@ const SHARED_LIMITS_FEATURE_LEVEL = 6;
 
 /** First feature level that obeys the settings of model/records/activation.ts. */
 const ACTIVATION_FEATURE_LEVEL = 6;
+
+/** First feature level that runs remote nodes, guest nodes and bundles. */
+const REMOTE_FEATURE_LEVEL = 6;
 
 const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 
@@ -25,6 +30,9 @@ export function canReceive(featureLevel: number, operation: Operation): boolean 
   if (featureLevel >= SHARED_LIMITS_FEATURE_LEVEL) return true;
 
   const { operationKey, action, resource, parameters, meta } = operation;
+  // It would call Pacemaker's script of this name, whose probe and stop fail.
+  if (`${resource.class}:${resource.provider}:${resource.type}` === REMOTE_AGENT) return false;
+
   const hasSecret = Object.values(parameters).some((value) => referencedSecret(value) !== undefined);
   if (hasSecret && CONFIGURING.has(action)) return false;
 
@@ -40,9 +48,49 @@ export function canReceive(featureLevel: number, operation: Operation): boolean 
   );
 }
 
+interface CibChange {
+  readonly previous: Element;
+  readonly next: Element;
+}
+
+/** Refuses a change that brings in what a member cannot handle. */
+export function tooNewForMembers(
+  change: CibChange,
+  standing: QuorumState | undefined,
+): ConfigurationProblem | undefined {
+  return secretsTooNew(change, standing) ?? settingTooNew(change, standing) ?? remoteTooNew(change, standing);
+}
+
+/** As coordinator, an older member would run the services of such a node on the member that holds its connection. */
+function remoteTooNew(
+  { previous, next }: CibChange,
+  standing: QuorumState | undefined,
+): ConfigurationProblem | undefined {
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < REMOTE_FEATURE_LEVEL) === true;
+  if (!hasOlder) return undefined;
+
+  const known = new Set(remoteFeatures(previous));
+  const added = remoteFeatures(next).find((feature) => !known.has(feature));
+  if (added === undefined) return undefined;
+
+  return {
+    code: "node-too-old",
+    text: `A member runs an older release, which cannot run ${added}. Upgrade all nodes first.`,
+  };
+}
+
+function remoteFeatures(cib: Element): string[] {
+  const bundles = childrenNamed(configSection(cib, "resources"), "bundle");
+  const nodes = [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
+  return [
+    ...bundles.map(({ attributes }) => `the bundle ${attributes["id"]}`),
+    ...nodes.map(({ kind, name }) => `the ${kind} node ${name}`),
+  ];
+}
+
 /** Refuses a new reference to a secret of the cluster while a member would take it for the password. */
 export function secretsTooNew(
-  { previous, next }: { readonly previous: Element; readonly next: Element },
+  { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
   const [before, after] = [previous, next].map((cib) => childNamed(cib, "configuration"));
@@ -59,7 +107,7 @@ export function secretsTooNew(
 
 /** Refuses a setting that a member would ignore as coordinator. One that is stored already stays dormant. */
 export function settingTooNew(
-  { previous, next }: { readonly previous: Element; readonly next: Element },
+  { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
   const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < ACTIVATION_FEATURE_LEVEL) === true;
@@ -83,8 +131,7 @@ export function refusalForOlderCoordinator(
   if (!edited.ok) return undefined;
 
   const problem =
-    secretsTooNew({ previous: cib, next: edited.cib }, standing) ??
-    settingTooNew({ previous: cib, next: edited.cib }, standing) ??
+    tooNewForMembers({ previous: cib, next: edited.cib }, standing) ??
     refusedByUnfencedMode({ previous: cib, next: edited.cib }, standing) ??
     validate(edited.cib, cib).find(({ code }) => SIZE_CODES.has(code));
   return problem && { outcome: "refused", code: problem.code, reason: problem.text };

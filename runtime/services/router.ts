@@ -21,9 +21,12 @@ import { splitOperationList } from "./controller/transition/operation-lists.ts";
 import type { ExecutorEffect } from "./executor/executor.ts";
 import type { FencerEffect } from "./fencer/fencer.ts";
 import { HeldChanges } from "./held-changes.ts";
-import type { Operation } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
+import type { Operation } from "./operation.ts";
+import type { ConnectionsEffect } from "./remote/effects.ts";
+import { isConnection } from "./remote/messages.ts";
+import { routeConnectionsEffect } from "./remote/routing.ts";
 import type { RosterEffect } from "./roster/roster.ts";
 import type { TicketsEffect, TicketsInput } from "./tickets/tickets.ts";
 import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
@@ -33,6 +36,8 @@ export const MAX_DELIVERIES_PER_STEP = 1_000_000;
 
 /** Members of this feature level terminate when notified that they survived their fence; older ones stay and are probed again. */
 const SURVIVOR_FEATURE_LEVEL = 2;
+
+const EXECUTING = ["connections", "executor"] as const;
 
 export class Router extends Components {
   readonly #deps: RouterDeps;
@@ -48,7 +53,7 @@ export class Router extends Components {
     super(config, initial);
     this.#deps = deps;
     this.#startedEmpty = this.watchdogs.isReliedOn;
-    for (const part of ["fencer", "attributes", "alerts"] as const) {
+    for (const part of ["fencer", "attributes", "alerts", "connections"] as const) {
       this.post({ part, input: { type: "cib", cib: this.kernel.cib } });
     }
   }
@@ -109,6 +114,9 @@ export class Router extends Components {
       case "executor":
         for (const effect of this.executor.step(item.input, nowMs)) this.#fromExecutor(effect);
         break;
+      case "connections":
+        for (const effect of this.connections.step(item.input, nowMs)) this.#fromConnections(effect);
+        break;
       case "fencer":
         for (const effect of this.fencer.step(item.input, nowMs)) this.#fromFencer(effect);
         break;
@@ -146,6 +154,7 @@ export class Router extends Components {
     const input = { type: "cib", cib, moment: this.rules.momentAt(this.nowMs) } as const;
     for (const part of ["watchdogs", "controller", "fencer", "attributes", "alerts", "arbiter", "roster"] as const)
       this.post({ part, input });
+    this.post({ part: "connections", input });
   }
 
   /** Redistributes the CIB when a date rule has changed its result. */
@@ -201,7 +210,8 @@ export class Router extends Components {
     const coordinator = member && { id: member.id, givesReceipts: member.featureLevel >= ATTRIBUTE_FEATURE_LEVEL };
     this.#openGate(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
-    if (coordinator !== undefined) this.post({ part: "executor", input: { type: "report-again" } });
+    // The executor's list comes last, because it ends the coordinator's wait for this node.
+    for (const part of coordinator === undefined ? [] : EXECUTING) this.post({ part, input: { type: "report-again" } });
     this.#notifySurvivors();
     this.#deps.quorumChanged(quorumState);
   }
@@ -210,7 +220,7 @@ export class Router extends Components {
   #openGate(standing: QuorumState): void {
     const mayStart = runsServices(standing) && !this.tickets.isOverstated;
     const allowed = this.watchdogs.gate(standing.established ? mayStart : undefined);
-    this.post({ part: "executor", input: { type: "activation", allowed } });
+    for (const part of EXECUTING) this.post({ part, input: { type: "activation", allowed } });
   }
 
   #onChangeResponse(requestId: string, outcome: ChangeOutcome): void {
@@ -270,9 +280,29 @@ export class Router extends Components {
       case "operations-under-way":
         if (quorumState?.established === true) this.#reportOperations(effect.operations, quorumState);
         break;
+      case "plugin-call":
+        if (effect.kind === "resource-agent" && isConnection(effect.call.resource))
+          this.post({ part: "connections", input: effect });
+        else this.#deps.emit(effect);
+        break;
+      case "plugin-abort":
+        if (effect.kind === "resource-agent" && this.connections.owns(effect.id))
+          this.post({ part: "connections", input: effect });
+        else this.#deps.emit(effect);
+        break;
       default:
         this.#deps.emit(effect);
     }
+  }
+
+  #fromConnections(effect: ConnectionsEffect): void {
+    routeConnectionsEffect(effect, {
+      emit: this.#deps.emit,
+      send: this.#deps.send,
+      standing: this.kernel.standing,
+      post: (item) => this.post(item),
+      setAttribute: (input) => this.#deliver({ part: "attributes", input }),
+    });
   }
 
   #reportOperations(operations: readonly Operation[], { view, coordinator }: QuorumState): void {

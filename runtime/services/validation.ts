@@ -10,6 +10,7 @@ import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { memberEntries, remoteNodes } from "../model/cib/remote-nodes.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
@@ -171,6 +172,22 @@ function hasFencing(cib: Element, moment: Moment): boolean {
   return watchdogUse(cib, moment) !== undefined || fenceDevicesOf(configurationAt(cib, moment)).length > 0;
 }
 
+/** The remote and guest nodes that have the name or the id of a member. */
+function nameCollisions(cib: Element, { nodes }: VoteSettings): string[] {
+  const names = [...remoteNodes(cib).keys()];
+  if (names.length === 0) return [];
+
+  const listed = memberEntries(cib).flatMap(({ attributes: { id = "", uname = "" } }) => [id, uname]);
+  const configured = nodes.flatMap(({ id, name }) => [`${id}`, name]);
+  const taken = new Set([...listed, ...configured].map((name) => name.toLowerCase()));
+  return names.filter((name) => taken.has(name.toLowerCase()));
+}
+
+function addedNameCollision(next: Element, previous: Element, settings: VoteSettings): string | undefined {
+  const added = nameCollisions(next, settings).find((name) => !nameCollisions(previous, settings).includes(name));
+  return added && `${added} would be both a member and a remote or guest node. Choose another name.`;
+}
+
 /** Creates the validator for replacing `previous` by `next`. */
 export function createValidator(
   settings: VoteSettings,
@@ -198,6 +215,8 @@ function problemsOf(
   if (tooMany !== undefined) return [...problems, { code: "too-large", text: tooMany }];
   const agent = addedRefusedAgent(next, previous);
   if (agent !== undefined) return [...problems, { code: "invalid-value", text: agent }];
+  const collision = addedNameCollision(next, previous, settings);
+  if (collision !== undefined) return [...problems, { code: "invalid-value", text: collision }];
   const impossible = impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);

@@ -80,7 +80,9 @@ export async function htmlReport(connection: Connection, time: ReportTime): Prom
   }
   return {
     html: pageWith({ snapshot, answers, history: await readHistory(cluster, time) }),
-    silent: snapshot.status.nodes.filter(({ state }) => state !== "online").map(({ name }) => name),
+    silent: snapshot.status.nodes
+      .filter(({ kind, state }) => kind === "member" && state !== "online")
+      .map(({ name }) => name),
     withoutDetails: resources.length - detailed.length,
   };
 }

@@ -79,6 +79,8 @@ export class Cluster<Kind extends Machine = Machine> {
   readonly #earlier = new Map<number, number>();
   readonly #config: Readonly<Record<string, unknown>>;
   readonly port: number;
+  /** Further machines, such as those of remote nodes. They are disposed of with the cluster. */
+  readonly others: Machine[] = [];
 
   private constructor(directory: string, port: number, machineOf: Machines<Kind>, options: ClusterOptions) {
     this.directory = directory;
@@ -283,9 +285,10 @@ export class Cluster<Kind extends Machine = Machine> {
   }
 
   #describeNodes(): string {
-    return this.nodes
-      .map((node) => `--- ${node.name}: ${JSON.stringify(this.status(node))}\n${this.log(node)}`)
-      .join("\n");
+    return [
+      ...this.nodes.map((node) => `--- ${node.name}: ${JSON.stringify(this.status(node))}\n${this.log(node)}`),
+      ...this.others.map((machine) => `--- ${machine.node.name}\n${machine.log()}`),
+    ].join("\n");
   }
 
   #links(id: number): readonly { readonly address: string; readonly port: number }[] {
@@ -295,9 +298,9 @@ export class Cluster<Kind extends Machine = Machine> {
 
   async #dispose(): Promise<void> {
     this.watch.close();
-    for (const machine of this.machines) await machine.dispose();
+    for (const machine of [...this.machines, ...this.others]) await machine.dispose();
     this.networks?.remove();
-    const logs = this.nodes.map(({ logPath }) => logPath);
+    const logs = [...this.machines, ...this.others].map(({ node }) => node.logPath);
     keepLogs(this.directory, logs);
   }
 }

@@ -18,6 +18,7 @@ const LAYERS = [
   "pacemaker-tools",
   "api",
   "standalone",
+  "remote",
   "main",
   "web",
   "cli",

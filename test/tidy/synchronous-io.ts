@@ -4,7 +4,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { layer, type Source, sources } from "./sources.ts";
 
-const NODE_LAYERS = new Set(["compat", "os", "plugin-host", "protocol", "node", "pacemaker-tools", "api", "main"]);
+const NODE_LAYERS = new Set([
+  "compat",
+  "os",
+  "plugin-host",
+  "protocol",
+  "node",
+  "pacemaker-tools",
+  "api",
+  "remote",
+  "main",
+]);
 
 /** Files below runtime/, by what they touch. A name that ends with "/" is a directory. */
 const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
@@ -55,6 +65,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "plugin-host/classes/systemd-units.ts",
     "plugin-host/corosync/disconnect.ts",
   ],
+  "the standard error stream": ["node/node-process.ts"],
   "a socket's descriptor": ["os/files/unix-socket.ts"],
   "anything, because it runs in another process": [
     "api/tool-client/ask.ts",

@@ -104,7 +104,7 @@ export class ReadinessService {
     return {
       report: { ...report, standing },
       observations: members.map(({ observation }) => observation),
-      board: fencingBoard(report.nodes, powers),
+      board: fencingBoard(report.nodes, powers, report.cib),
       events: [],
     };
   }

@@ -26,7 +26,7 @@ import {
   OCF_RUNNING_PROMOTED,
 } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
-import type { Operation } from "../../services/messages.ts";
+import type { Operation } from "../../services/operation.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
 import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";

@@ -4,6 +4,7 @@
 import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-syntax.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { reportOf } from "../failure.ts";
@@ -88,7 +89,8 @@ function sectionOf(cib: Element, name: string): readonly Element[] {
 }
 
 function nodesOf(cib: Element): string[] {
-  return sectionOf(cib, "nodes").flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const listed = sectionOf(cib, "nodes").flatMap(({ attributes }) => attributes["uname"] ?? []);
+  return [...new Set([...listed, ...remoteNodes(cib).keys()])];
 }
 
 /** `name=` for each parameter that is not given yet. */

@@ -8,7 +8,7 @@ import { readParameters } from "../../plugin-host/manifests.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { OCF_OK } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
-import type { Operation } from "../../services/messages.ts";
+import type { Operation } from "../../services/operation.ts";
 import { notificationMeta } from "../agent/notification.ts";
 import { type HostedAgent, NODE } from "./hosted-agent.ts";
 

@@ -20,8 +20,9 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
+import { isConnection, isRemote } from "../../model/status/remote-nodes.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
-import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
 
 export type { RenderOptions } from "./text.ts";
@@ -31,13 +32,15 @@ const MAX_EVENTS = 8;
 const MAX_FAILURES = 12;
 const MAX_FENCINGS = 5;
 const MAX_ATTRIBUTES = 10;
+/** Beyond this, the remote nodes that need no attention share one line. */
+const MAX_REMOTE_ROWS = 8;
 
 type Glyphs = Readonly<Record<StatusLabel["sign"], string>>;
 
 const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", open: "▾" };
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
-/** Each line fits `options.width`. `isFull` adds all node attributes, and the full reason for a missing quorum. */
+/** Each line fits `options.width`. `isFull` adds all remote nodes, their connections, all node attributes, and the full reason for a missing quorum. */
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: StyledText) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");
@@ -45,9 +48,14 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     headline(status, options),
     ...clusterRemarks(status, isFull).flatMap(wrapped),
     "",
-    ...renderNodes(status, options),
+    heading("Nodes", options),
+    ...nodeRows(
+      status.nodes.filter((node) => !isRemote(node)),
+      options,
+    ),
+    ...section("Remote nodes", options, renderRemoteNodes(status.nodes.filter(isRemote), options, isFull)),
     "",
-    ...renderResources(status, options),
+    ...renderResources(isFull ? status : withoutConnections(status), options),
     ...section("Failover", options, status.readiness ? readinessLines(status.readiness).flatMap(wrapped) : []),
     ...section("Node attributes", options, renderAttributes(status, options, isFull)),
     ...section("Failures", options, [
@@ -110,8 +118,32 @@ function headline(status: ClusterStatus, options: RenderOptions): string {
   return line(parts, options);
 }
 
-function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
-  const rows = status.nodes.map((node): Span[] => {
+/** The row of a remote node says all that the row of its connection would. */
+function withoutConnections(status: ClusterStatus): ClusterStatus {
+  return {
+    ...status,
+    resources: status.resources.filter((one) => !isConnection(one) || !one.managed || one.maintenance),
+  };
+}
+
+function renderRemoteNodes(nodes: readonly NodeStatus[], options: RenderOptions, isFull: boolean): string[] {
+  const isWell = (node: NodeStatus): boolean => nodeLabel(node).tone === "good";
+  const well = nodes.filter(isWell);
+  if (isFull || nodes.length <= MAX_REMOTE_ROWS || well.length < 2) return nodeRows(nodes, options);
+
+  const running = well.reduce((sum, node) => sum + node.running, 0);
+  const summary = `${glyph("good", options)} ${well.length} of ${nodes.length} are online, with ${running} running. "systole status --full" lists them.`;
+  return [
+    ...nodeRows(
+      nodes.filter((node) => !isWell(node)),
+      options,
+    ),
+    ...wrap(summary, "  ", options, "good"),
+  ];
+}
+
+function nodeRows(nodes: readonly NodeStatus[], options: RenderOptions): string[] {
+  const rows = nodes.map((node): Span[] => {
     const { sign, text, tone, nameTone } = nodeLabel(node);
     const running = node.leftRunning === undefined ? node.running : 0;
     return [
@@ -121,7 +153,7 @@ function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
       span(node.version ?? "", "dim"),
     ];
   });
-  return [heading("Nodes", options), ...columns(rows, "   ", options)];
+  return columns(rows, "   ", options);
 }
 
 /** One line per attribute, however many nodes there are. */

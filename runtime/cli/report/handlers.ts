@@ -1,11 +1,13 @@
 // Implements `systole report`: collects the data and writes the archive or the page.
 
 import { writeFileSync } from "node:fs";
+import { isIP } from "node:net";
 import { gzipSync } from "node:zlib";
 import { packTar } from "modern-tar";
 import type { ReportData } from "../../client/report/data.ts";
 import { collectFromCluster } from "../../client/report/live.ts";
 import { collectFromDisk } from "../../client/report/stored.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { isDown } from "../commands/doctor/handlers.ts";
 import { timeOf } from "../commands/events/handlers.ts";
@@ -65,12 +67,18 @@ function defaultName(epochMs: number): string {
   return `systole-report-${new Date(epochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
 }
 
-function namesIn({ cluster, nodes, silent }: ReportData): Parameters<typeof anonymize>[1] {
+function namesIn({ cluster, nodes, silent, cib }: ReportData): Parameters<typeof anonymize>[1] {
   const names = [...new Set([...nodes.map(({ node }) => node), ...silent])].sort();
   const hosts = nodes.flatMap(({ files }) =>
     files.flatMap(({ text }) => /^ {2}"host": "([^"]+)"/m.exec(text)?.[1] ?? []),
   );
-  return { cluster, nodes: names, hosts: [...new Set(hosts)] };
+  const remotes = cib === undefined ? [] : [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
+  const servers = remotes.flatMap(({ server }) => (server === undefined || isIP(server) !== 0 ? [] : server));
+  return {
+    cluster,
+    nodes: [...names, ...remotes.map(({ name }) => name)],
+    hosts: [...new Set([...hosts, ...servers])],
+  };
 }
 
 /** @throws SystoleError `file-exists`, `directory-unwritable`. */

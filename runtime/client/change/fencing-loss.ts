@@ -3,19 +3,19 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { configuredNodes } from "../../model/cib/sections.ts";
+import { memberEntries } from "../../model/cib/remote-nodes.ts";
 import { runToCompletion } from "../../model/steps.ts";
-import { unfenceableNodes } from "../../services/fence-coverage.ts";
+import { fenceTargets, unfenceableNodes } from "../../services/fence-coverage.ts";
 import type { CibPair, Risk } from "./types.ts";
 
 /** None if no node can be fenced even without the change. */
 export function lostFencing({ before, after }: CibPair, moment: Moment): Risk[] {
-  const members = configuredNodes(after).filter(({ attributes: { type } }) => type !== "remote" && type !== "ping");
-  const nodes = members.flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const nodes = memberEntries(after).flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const targets = fenceTargets(after, moment, nodes.length < 2 ? [] : nodes);
   const fenceableIn = (cib: Element): string[] => {
-    if (!propertiesOf(cib, moment).fencingEnabled || nodes.length < 2) return [];
+    if (!propertiesOf(cib, moment).fencingEnabled) return [];
     const gaps = runToCompletion(unfenceableNodes(cib, moment, nodes));
-    return nodes.filter((node) => !gaps.has(node));
+    return fenceTargets(cib, moment, nodes).filter((node) => targets.includes(node) && !gaps.has(node));
   };
 
   const remaining = fenceableIn(after);

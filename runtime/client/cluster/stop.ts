@@ -152,5 +152,5 @@ async function stopNodes(session: Session, options: ApplyOptions): Promise<reado
       "still-stopping",
       'This node has not stopped yet. "systole status" shows what it waits for.',
     );
-  return nodes.filter(({ state }) => state === "online").map(({ name }) => name);
+  return nodes.filter(({ kind, state }) => kind === "member" && state === "online").map(({ name }) => name);
 }

@@ -3,7 +3,9 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { findingsOf, outageFindings } from "../../model/status/check.ts";
+import { nodeProblems } from "../../model/status/problems/nodes.ts";
 import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
+import { isRemote } from "../../model/status/remote-nodes.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
@@ -98,6 +100,7 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
   );
   return [
     ...absentNodes(status),
+    ...absentRemoteNodes(cluster),
     ...uncleanServices(cluster),
     ...degradedServices(cluster),
     ...mixedBuilds(status, reports),
@@ -107,6 +110,16 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     ...faults.filter(({ code }) => code !== "clock-skew").map((fault) => faultFinding(fault, status)),
     ...general,
   ];
+}
+
+function absentRemoteNodes(cluster: ClusterStatus): NodeFinding[] {
+  const absent = new Set(
+    cluster.nodes.filter((node) => isRemote(node) && node.state !== "online").map(({ name }) => name),
+  );
+  return nodeProblems(cluster).flatMap(({ code, node = "", title, cause, fix, command = "systole status" }) => {
+    const text = [`${title}.`, cause, fix].filter((part) => part !== undefined).join(" ");
+    return absent.has(node) && code !== "unfenceable" ? { node, topic: "cluster", text, command } : [];
+  });
 }
 
 function faultFinding({ code, node, text, command }: Fault, status: StatusReport): NodeFinding {

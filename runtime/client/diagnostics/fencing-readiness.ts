@@ -1,12 +1,13 @@
 // Rates each node for `systole fencing` and the console: the readiness assessment's judgement of its fence, beside the readings behind it.
 
 import { momentAt } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
 import { deviceProspect, type FenceInput, fenceProspect, mustBeOn } from "../what-if/fencing.ts";
-import { type NamedNode, survivorsOf } from "../what-if/survivors.ts";
+import { type LostNode, survivorsOf } from "../what-if/survivors.ts";
 
 type FencingBoard = ApiResult<"fencing">;
 type DeviceStatus = FencingBoard["nodes"][number]["devices"][number];
@@ -42,10 +43,13 @@ export function readinessOf(
   }
 
   const input = { report: { ...rest, standing }, moment: momentAt(rest.epochMs, localZone), board, observations };
-  return rest.nodes.map((node) => rateNode(input, node));
+  const remotes = [...remoteNodes(rest.cib).values()].filter(({ kind }) => kind === "remote");
+  return [...rest.nodes, ...remotes.map((remote) => ({ name: remote.name, remote }))].map((node) =>
+    rateNode(input, node),
+  );
 }
 
-function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: NamedNode): NodeReadiness {
+function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: LostNode): NodeReadiness {
   const { board } = input;
   const survivors = survivorsOf(input, node);
   const { outlook, warnings, doubts } = deviceProspect(input, node, survivors);

@@ -10,7 +10,7 @@ import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { nodeState, transientAttribute } from "../../services/attributes/edits.ts";
 import { INCARNATION } from "../../services/controller/status/node-states.ts";
-import { usableLevels } from "../../services/fence-coverage.ts";
+import { fenceTargets, usableLevels } from "../../services/fence-coverage.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
@@ -96,13 +96,13 @@ export function departureDangers(input: QuorumInput, name: string): Finding<"quo
 }
 
 function fencingDangers({ cib }: JoinedReport, moment: Moment, leaving: string, staying: readonly string[]): string[] {
-  if (!propertiesOf(cib, moment).fencingEnabled || staying.length < 2) return [];
+  if (!propertiesOf(cib, moment).fencingEnabled) return [];
   const isFenceable = (target: string, members: readonly string[]): boolean => {
     const callers = members.filter((name) => name !== target);
     return usableLevels(cib, moment, target, callers).gap === undefined;
   };
 
-  const exposed = staying.filter(
+  const exposed = fenceTargets(cib, moment, staying.length < 2 ? [] : staying).filter(
     (target) => !isFenceable(target, staying) && isFenceable(target, [...staying, leaving]),
   );
   if (exposed.length === 0) return [];

@@ -1,6 +1,6 @@
 // Predicts what follows if an operator fences a node.
 
-import { findNode } from "../../model/edits/plan.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
@@ -21,12 +21,22 @@ export interface FencePlan {
 
 /** Judges the fence devices by their configuration: reading one that hangs takes a minute. */
 export async function planFence(connection: Connection, name: string): Promise<FencePlan> {
-  const node = orThrow(findNode((await queryCib(connection)).cib, name)).name;
-  const { state, unfenceable } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
-  if (state === "offline" || state === "unclean") {
+  const node = orThrow(findAnyNode((await queryCib(connection)).cib, name)).name;
+  const {
+    state,
+    unfenceable,
+    connection: link,
+  } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
+  if (state === "offline" || state === "unclean" || (link !== undefined && state === "pending")) {
     const risks =
       unfenceable === undefined ? [] : [{ code: "unfenceable", text: `${node} cannot be fenced. ${unfenceable}` }];
-    return { node, risks, warnings: [`${node} is ${state} already.`], effects: [], harms: [] };
+    return {
+      node,
+      risks,
+      warnings: [state === "pending" ? `${node} is not connected.` : `${node} is ${state} already.`],
+      effects: [],
+      harms: [],
+    };
   }
   const { losses } = await whatIf(connection, { node, readDevices: false });
   const input = await quorumInputOf(connection, await queryReport(connection));

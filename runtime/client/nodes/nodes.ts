@@ -7,7 +7,7 @@ import {
   onlineEdits,
   standbyEdits,
 } from "../../model/edits/cluster.ts";
-import { findAnyNode, findNode } from "../../model/edits/plan.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { orThrow, refused } from "../../os/errors.ts";
@@ -44,7 +44,7 @@ export async function getNode(connection: Connection, nameOrId: string): Promise
 }
 
 export async function getUtilization(connection: Connection, node: string): Promise<Readonly<Record<string, string>>> {
-  return nodePairs(orThrow(findNode((await queryCib(connection)).cib, node)), "capacity");
+  return nodePairs(orThrow(findAnyNode((await queryCib(connection)).cib, node)), "capacity");
 }
 
 /** An undefined value deletes the attribute. */
@@ -65,6 +65,6 @@ export async function setTransientAttribute(
   value: string | undefined,
   { dampeningMs = 0, signal }: { readonly dampeningMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<string> {
-  const node = orThrow(findNode((await queryCib(session)).cib, nodeName)).name;
+  const node = orThrow(findAnyNode((await queryCib(session)).cib, nodeName)).name;
   return sendRequest(session, { request: "attribute", node, name, value: value ?? null, dampeningMs }, signal);
 }

@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { findNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
+import { findAnyNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -46,7 +46,7 @@ export async function runAction(session: Session, id: string, name: string, opti
   const { cib } = await queryCib(session);
   const action = findAction(await offeredBy(session, cib, id), id, name);
   const { resource } = action;
-  const node = orThrow(findNode(cib, options.node ?? onlyInstance(cib, resource))).name;
+  const node = orThrow(findAnyNode(cib, options.node ?? onlyInstance(cib, resource))).name;
   if (action.warning !== undefined && (await options.confirm?.({ ...action, node })) === false)
     throw refused("not-confirmed", "Nothing was done.");
   const call = { verb: "action", action: name } as const;

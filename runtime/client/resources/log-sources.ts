@@ -11,11 +11,13 @@ import {
   readParameters,
   readResource,
 } from "../../model/cib/resources.ts";
-import { findNode, findResource } from "../../model/edits/plan.ts";
+import { findAnyNode, findResource } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
+import { isConnected, remoteStates } from "../../services/remote/node-state.ts";
 import type { Connection } from "../connection.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryReport } from "../session.ts";
@@ -45,7 +47,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
 
   const { cib, nodes: all, epochMs } = await queryReport(connection);
-  const nodes = node === undefined ? all.map(({ name }) => name) : [orThrow(findNode(cib, node)).name];
+  const nodes = node === undefined ? all.map(({ name }) => name) : [orThrow(findAnyNode(cib, node)).name];
   const place = findResource(cib, id);
   if ("refused" in place) return { nodes, resources: [id], notices: [], unknown: place.refused };
 
@@ -56,7 +58,12 @@ export async function findSources(connection: Connection, id: string, node: stri
     throw new SystoleError("usage", `"${id}" has more than ${OUTPUT_LIMITS.instances} members. Name one of them.`);
 
   const instanceNumber = id.slice(baseId(id).length);
-  return { nodes, resources: kept.map((primitive) => `${primitive}${instanceNumber}`), notices };
+  const remotes = node === undefined ? remoteHosts(cib, kept) : [];
+  return {
+    nodes: [...nodes, ...remotes],
+    resources: kept.map((primitive) => `${primitive}${instanceNumber}`),
+    notices,
+  };
 }
 
 function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
@@ -116,4 +123,13 @@ export function noOutput(id: string, sources: LogSources, problems: readonly Log
   const where = sources.nodes.length === 1 ? sources.nodes.join() : "any node";
   const text = `"${id}" has no output on ${where}: it has not been started there, or its agent starts no daemon.`;
   return new SystoleError("no-output", text, { details });
+}
+
+/** The connected remote nodes that have run one of the primitives. There may be hundreds of others. */
+function remoteHosts(cib: Element, primitives: readonly string[]): string[] {
+  const hasRun = ({ attributes, children }: Element): boolean =>
+    primitives.includes(baseId(attributes["id"] ?? "")) &&
+    children.some(({ attributes: entry }) => entry["operation"] !== "monitor" || entry["interval"] !== "0");
+  const states = remoteStates(cib).filter((state) => isConnected(state) && historiesOf(state).some(hasRun));
+  return states.flatMap(({ attributes }) => attributes["id"] ?? []);
 }

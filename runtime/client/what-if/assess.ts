@@ -8,11 +8,13 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
-import { type Fault, MAX_FAULTS, type Readiness } from "../../model/status/readiness-schema.ts";
+import { type Fault, MAX_FAULTS, MAX_LOSSES, type Readiness } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { clockFaults } from "./clocks.ts";
 import { predict, type Snapshot } from "./predict.ts";
+import { connectedRemotes } from "./remote-nodes.ts";
+import { UNCHECKED } from "./starts.ts";
 import { membersOf } from "./survivors.ts";
 import { isOutage, type NodeLoss, overallVerdict } from "./types.ts";
 import { reportSummary, someNames } from "./wording.ts";
@@ -29,8 +31,9 @@ const DEVICE_WARNINGS: ReadonlySet<string> = new Set(["level-failing", "device-p
 /** The losses that are left when `hasTime` turns false are unknown. */
 export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Readiness> {
   const predicted = yield* predict(snapshot, undefined, hasTime);
-  const losses = membersOf(snapshot.report).map(({ name }) => {
-    const loss = predicted.losses.find(({ node }) => node === name);
+  const byNode = new Map(predicted.losses.map((loss) => [loss.node, loss]));
+  const losses = [...membersOf(snapshot.report), ...connectedRemotes(snapshot.report.cib)].map(({ name }) => {
+    const loss = byNode.get(name);
     const text = loss?.summary ?? 'The cluster is too large to plan every loss. "systole what-if NODE" plans one.';
     return { node: name, verdict: loss?.verdict ?? "unknown", text };
   });
@@ -48,12 +51,14 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
+  const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
+  const caveat = isPartlyChecked ? ["Starts on remote nodes and of containers are not checked in advance."] : [];
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {
     verdict: overallVerdict(losses),
-    text: [reportSummary(losses), ...alreadyDown].join(" "),
+    text: [reportSummary(losses), ...alreadyDown, ...caveat].join(" "),
     isCurrent: true,
-    losses,
+    losses: losses.slice(0, MAX_LOSSES),
     faults: distinct.slice(0, MAX_FAULTS),
   };
 }

@@ -29,28 +29,40 @@ export function isFence(action: GraphAction): boolean {
   return action.operation === "stonith" && metaOf(action, "stonith_action") !== "on";
 }
 
-/** Only services that run now can change. */
-export function serviceChanges(services: Services, executed: readonly Timed[], lost?: string): ServiceChange[] {
+/** Only services that run now can change. `lost`: the nodes that are gone from the start. */
+export function serviceChanges(
+  services: Services,
+  executed: readonly Timed[],
+  lost: readonly string[] = [],
+): ServiceChange[] {
   const operations = new Map<string, Timed[]>();
   const goneAtMs = new Map<string, number>();
+  const restartable = new Set<string>();
   for (const timed of executed) {
     const { action } = timed;
     if (action?.node === undefined) continue;
     if (isFence(action)) goneAtMs.set(action.node, timed.beginMs);
+    if (isFence(action) && action.kind === "pseudo") restartable.add(action.node);
     if (action.kind !== "resource" || action.primitive === undefined) continue;
     const id = serviceId(services, action.primitive.longId ?? action.primitive.id);
     const own = operations.get(id) ?? [];
     own.push(timed);
     operations.set(id, own);
   }
-  if (lost !== undefined) goneAtMs.set(lost, 0);
+  for (const node of lost) goneAtMs.set(node, 0);
   return [...services.values()].flatMap((service) => {
     const own = operations.get(service.id) ?? [];
     if (service.running.size === 0) return [];
-    const running = followRole(service.running, ROLE_CHANGES.running, own, goneAtMs);
-    const promoted = followRole(service.promoted, ROLE_CHANGES.promoted, own, goneAtMs);
+    const running = followRole(service.running, ROLE_CHANGES.running, own, { goneAtMs, restartable });
+    const promoted = followRole(service.promoted, ROLE_CHANGES.promoted, own, { goneAtMs, restartable });
     return classify(service, running, promoted) ?? [];
   });
+}
+
+interface Departures {
+  readonly goneAtMs: ReadonlyMap<string, number>;
+  /** The guests among them. */
+  readonly restartable: ReadonlySet<string>;
 }
 
 interface RoleHistory {
@@ -65,10 +77,11 @@ function followRole(
   before: ReadonlySet<string>,
   { ending, beginning }: { readonly ending: readonly string[]; readonly beginning: readonly string[] },
   operations: readonly Timed[],
-  goneAtMs: ReadonlyMap<string, number>,
+  { goneAtMs, restartable }: Departures,
 ): RoleHistory {
   const after = new Set(before);
   const endedAtMs = new Map<string, number>();
+  const arrivedAtMs = new Map<string, number>();
   let firstArrival: Timed | undefined;
   const end = (node: string, atMs: number): void => {
     after.delete(node);
@@ -79,9 +92,15 @@ function followRole(
     if (ending.includes(operation)) end(node, timed.beginMs);
     if (!beginning.includes(operation)) continue;
     after.add(node);
+    arrivedAtMs.set(node, timed.beginMs);
     if (firstArrival === undefined || timed.endMs < firstArrival.endMs) firstArrival = timed;
   }
-  for (const [node, atMs] of goneAtMs) end(node, atMs);
+  for (const [node, atMs] of goneAtMs) {
+    // A guest is usable again after its fence.
+    const isBack = after.has(node) && (arrivedAtMs.get(node) ?? -1) >= atMs && restartable.has(node);
+    end(node, atMs);
+    if (isBack) after.add(node);
+  }
   return { before, after, endedAtMs, firstArrival };
 }
 

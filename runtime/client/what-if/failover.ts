@@ -6,6 +6,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -14,15 +15,17 @@ import { nodeStateUpdate } from "../../services/controller/status/node-states.ts
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
 import { deviceDelayMs, type FenceDevice } from "../../services/fencer/devices.ts";
 import { raceDelayMs, settledDelays } from "../../services/fencer/fence-race.ts";
+import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import type { InstanceExplanation, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import type { GraphAction, TransitionGraph } from "../../services/transition.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import type { Durations, FenceDelay } from "./durations.ts";
 import { type FenceInput, type FenceProspect, fenceProspect } from "./fencing.ts";
+import { asLostNode, cibAfterRemoteLoss, remoteDetection, withGuests } from "./remote-nodes.ts";
 import { type Services, serviceId } from "./services.ts";
 import { type RiskyStart, type StartRisks, startRisk } from "./starts.ts";
-import { type NamedNode, type Survivors, survivorsOf } from "./survivors.ts";
+import { type LostNode, type Survivors, survivorsOf } from "./survivors.ts";
 import { type Execution, layOut, type Timed } from "./timeline.ts";
 import { isOutage } from "./types.ts";
 
@@ -37,12 +40,13 @@ const WITHOUT_QUORUM: ReadonlySet<string> = new Set(["stop", "demote", "cancel",
 export interface Situation extends FenceInput {
   /** For plans without probes (lean-cib.ts). */
   readonly leanCib: Element;
+  readonly cluster: Cluster;
   readonly services: Services;
   readonly durations: Durations;
 }
 
 export interface Loss {
-  readonly node: NamedNode;
+  readonly node: LostNode;
   readonly survivors: Survivors;
   readonly fence: FenceProspect;
   /** The survivors may start services. */
@@ -65,19 +69,21 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   const { services, durations } = situation;
   const { node, survivors, canRecover } = loss;
   const options = scheduleOptions(situation);
-  const detection = { action: "detect", node: node.name, beginMs: 0, ...durations.detection() };
+  const silence = node.remote === undefined ? durations.detection() : remoteDetection(situation.cluster, node.name);
+  const detection = { action: "detect", node: node.name, beginMs: 0, ...silence };
   const isLowerBound = detection.source === "none";
   let origin: Timed = { step: detection, beginMs: 0, endMs: detection.durationMs, isLowerBound };
   const risks = { unready: [] as RiskyStart[], unverified: [] as RiskyStart[] };
   const executed: Timed[] = [];
+  const gone = withGuests(situation.cluster, node.name);
   const outcome = (): Failover => ({
     ...risks,
-    changes: serviceChanges(services, executed, node.name),
+    changes: serviceChanges(services, executed, gone),
     explained: new Map(),
   });
   if (survivors.nodes.length === 0) return outcome();
 
-  let cib = cibAfterLoss(situation.leanCib, loss);
+  let cib = cibAfterLoss(situation, loss);
   for (let plans = 1, retries = 0; ; plans += 1) {
     // Explaining is expensive, and most failovers need no second plan.
     const { graph, explanation } = schedule(cib, { ...options, skipProbes: true, explain: plans > 1 });
@@ -145,7 +151,7 @@ function execute(
 
   const done = layOut(graph, { ...rules, canRun });
   const having = (wanted: RiskyStart["state"]) => risky.filter(({ state }) => state === wanted);
-  return { done, unready: having("not-ready"), unverified: having("unknown") };
+  return { done, unready: having("not-ready"), unverified: [...having("unknown"), ...having("unchecked")] };
 }
 
 /** The scheduler then applies on-fail and the fail count, as after a real failure. */
@@ -168,8 +174,13 @@ function byService(services: Services, instances: readonly InstanceExplanation[]
 }
 
 /** As the coordinator records it. */
-function cibAfterLoss(cib: Element, { node, survivors: { standing }, agentEdits }: Loss): Element {
-  const edited = applyEdits(cib, [...nodeStateUpdate(cib, node, standing, undefined, undefined).edits, ...agentEdits]);
+function cibAfterLoss(situation: Situation, { node, survivors: { standing }, agentEdits }: Loss): Element {
+  const { leanCib, cluster } = situation;
+  const { id, name, remote } = node;
+  const cib = remote === undefined ? leanCib : cibAfterRemoteLoss(leanCib, cluster, remote, scheduleOptions(situation));
+  const departure = id === undefined ? [] : nodeStateUpdate(cib, { id, name }, standing, undefined, undefined).edits;
+
+  const edited = applyEdits(cib, [...departure, ...agentEdits]);
   assert.ok(edited.ok);
   const quorum = { "have-quorum": standing.quorate ? "1" : "0", "no-quorum-panic": "1" };
   return withAttributes(edited.cib, { ...quorum, "dc-uuid": `${standing.coordinator}` });
@@ -191,7 +202,9 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
   const { report, durations } = situation;
   const { survivors, canRecover } = loss;
   const fenceOf = ({ node }: GraphAction): FenceProspect => {
-    const other = report.nodes.find(({ name }) => name === node && name !== loss.node.name);
+    if (node === loss.node.name) return loss.fence;
+    const remote = remoteNodes(report.cib).get(node ?? "");
+    const other = remote === undefined ? report.nodes.find(({ name }) => name === node) : asLostNode(remote);
     return other === undefined ? loss.fence : fenceProspect(situation, other, survivors);
   };
   // Under no-quorum-policy=fence the survivors are fenced, or else stop their services.
@@ -206,6 +219,8 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
     stepOf(action) {
       if (!isFence(action)) return durations.step(action);
       const { node = "" } = action;
+      // The stop of its machine is the step.
+      if (remoteNodes(report.cib).get(node)?.host !== undefined) return undefined;
       const { level } = fenceOf(action);
       return { action: "fence", node, ...durations.fence(node, level, fenceDelay(situation, loss, action, level)) };
     },
@@ -226,7 +241,7 @@ function fenceDelay(
   const isRace = quorum?.twoNode === true && isDecided !== true && target === node.name;
   const isKnown = isRace && detectionTimeoutMs !== undefined;
   const delays = isKnown ? settledDelays(cib, standing.view, detectionTimeoutMs) : undefined;
-  const raceMs = raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
+  const raceMs = node.id === undefined ? 0 : raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
   const at = (share: number): number => delayMs + (raceMs > 0 ? raceMs : deviceDelayMs(device, target, () => share));
   return { leastMs: at(0), meanMs: at(0.5) };
 }

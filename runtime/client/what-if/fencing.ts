@@ -1,6 +1,7 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
 
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -10,7 +11,7 @@ import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { formatFalseOff } from "../../services/fencer/trust.ts";
-import { membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
+import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
 
 /** BMCs, which lose power together with their server. */
@@ -29,34 +30,37 @@ export interface FenceProspect {
   readonly doubts: readonly Finding[];
 }
 
-export function fenceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
+export function fenceProspect(input: FenceInput, target: LostNode, survivors: Survivors): FenceProspect {
+  const host = target.remote?.host;
+  if (host !== undefined) return withoutDevices("ready", `${target.name} is fenced by stopping ${host}.`);
+
   const { fencingEnabled, unfenced, noQuorumPolicy } = propertiesOf(input.report.cib, input.moment);
   if (unfenced && !survivors.needsFence)
-    return impossible("disabled", `In the unfenced mode, ${target.name} is assumed to be off.`);
+    return withoutDevices("disabled", `In the unfenced mode, ${target.name} is assumed to be off.`);
   if (!fencingEnabled) return withoutFencing(target.name, survivors);
 
   const prospect = deviceProspect(input, target, survivors);
   const mayFence = survivors.standing.quorate || noQuorumPolicy === "ignore";
   if (mayFence || prospect.outlook.code !== "ready") return prospect;
-  return impossible("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
+  return withoutDevices("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
 }
 
 /** Whether the devices would do it, if the survivors were to call them. */
-export function deviceProspect(input: FenceInput, target: NamedNode, survivors: Survivors): FenceProspect {
+export function deviceProspect(input: FenceInput, target: LostNode, survivors: Survivors): FenceProspect {
   const { report, moment } = input;
   const { cib } = report;
-  if (survivors.nodes.length === 0) return impossible("no-caller", `No other node could fence ${target.name}.`);
+  if (survivors.nodes.length === 0) return withoutDevices("no-caller", `No other node could fence ${target.name}.`);
   if (readDevices(cib, moment).length + readStoppedDevices(cib, moment).length === 0)
-    return impossible("no-device", 'There is no fence device. Add one with "systole fence-device create".');
+    return withoutDevices("no-device", 'There is no fence device. Add one with "systole fence-device create".');
   const callers = callersInOrder(survivors);
   const { levels, gap } = usableLevels(cib, moment, target.name, callers);
-  if (gap !== undefined) return impossible(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
+  if (gap !== undefined) return withoutDevices(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
   const checks = levels.map((level) => level.map((device) => checkDevice(input, device, target, callers)));
   const failures = checks.map((level) => level.find(({ failure }) => failure !== undefined)?.failure);
   const at = failures.indexOf(undefined);
   const level = levels[at];
   if (level === undefined)
-    return impossible("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
+    return withoutDevices("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
@@ -73,9 +77,11 @@ export function deviceProspect(input: FenceInput, target: NamedNode, survivors: 
   };
 }
 
-/** A member runs. A storage device reads it as off all the same until it is unfenced. */
-export function mustBeOn({ report }: FenceInput, device: string, target: NamedNode): boolean {
-  return membersOf(report).some(({ id }) => id === target.id) && mustReadOn(report.cib, device, target.id);
+/** A member or connected remote node runs. A storage device reads it as off all the same until it is unfenced. */
+export function mustBeOn({ report }: FenceInput, device: string, target: LostNode): boolean {
+  const { id, name } = target;
+  const runs = id === undefined ? isConnected(report.cib, name) : membersOf(report).some((one) => one.id === id);
+  return runs && mustReadOn(report.cib, device, id ?? name);
 }
 
 function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
@@ -85,19 +91,19 @@ function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
   return [{ code: "bmc-only", text }];
 }
 
-function impossible(code: FencingCode, text: string): FenceProspect {
+function withoutDevices(code: FencingCode, text: string): FenceProspect {
   return { outlook: { code, text, devices: [] }, level: [], warnings: [], doubts: [] };
 }
 
 function withoutFencing(target: string, { needsFence, standing }: Survivors): FenceProspect {
   if (needsFence && standing.quorate) {
     const text = `Fencing is disabled, and the other nodes have no majority without ${target}. They start nothing until you run "systole fence confirm ${target}". ${UNFENCED_REMEDY}`;
-    return impossible("disabled", text);
+    return withoutDevices("disabled", text);
   }
   const text =
     "Fencing is disabled. If a node only hangs or is cut off, its services can run twice and destroy their data. Add a fence device, and set stonith-enabled to true.";
   const warnings = standing.quorate ? [{ code: "fencing-disabled", text }] : [];
-  return { ...impossible("disabled", `Fencing is disabled, so ${target} is assumed to be off.`), warnings };
+  return { ...withoutDevices("disabled", `Fencing is disabled, so ${target} is assumed to be off.`), warnings };
 }
 
 /** The coordinator calls a device itself if it may. */
@@ -118,12 +124,12 @@ function isCutOff({ report, board }: FenceInput, device: string, node: string | 
 function checkDevice(
   input: FenceInput,
   device: FenceDevice,
-  target: NamedNode,
+  target: LostNode,
   callers: readonly string[],
 ): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
   const { report, board, observations = [] } = input;
   const { id } = device;
-  const falseOffs = report.nodes.map(({ name }) => `${formatFalseOff(id, name)}.`);
+  const falseOffs = [...report.nodes, target].map(({ name }) => `${formatFalseOff(id, name)}.`);
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
   const distrust = falseOffs.find((text) => problems.includes(text));
   if (distrust !== undefined) return { failure: distrust };

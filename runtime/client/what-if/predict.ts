@@ -3,12 +3,12 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { BLOT } from "../../model/secrets.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { scheduleCluster } from "../../services/scheduler/schedule.ts";
 import {
@@ -25,9 +25,10 @@ import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
 import { outageReasons } from "./reasons.ts";
+import { connectedRemotes, fencedRemotes } from "./remote-nodes.ts";
 import { readServices, type Service } from "./services.ts";
 import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
-import { membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
+import { type LostNode, membersOf, survivorsOf } from "./survivors.ts";
 import { chainTo, layOut } from "./timeline.ts";
 import {
   type Downtime,
@@ -64,8 +65,8 @@ const BUSY: Finding = {
   text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
 };
 
-/** For one member, or else for each, as long as `hasTime`. */
-export function* predict(snapshot: Snapshot, only?: NamedNode, hasTime = () => true): Steps<WhatIfReport> {
+/** For one node, or else for each member and remote node, as long as `hasTime`. */
+export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => true): Steps<WhatIfReport> {
   const { report } = snapshot;
   const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
   const members = membersOf(report);
@@ -81,6 +82,7 @@ export function* predict(snapshot: Snapshot, only?: NamedNode, hasTime = () => t
   const baseline: Baseline = {
     ...input,
     leanCib: withoutIdleHistory(report.cib, cluster),
+    cluster,
     services,
     unfenced,
     isBusy: graph.synapses.some(
@@ -91,7 +93,7 @@ export function* predict(snapshot: Snapshot, only?: NamedNode, hasTime = () => t
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
   const losses: NodeLoss[] = [];
-  for (const node of only === undefined ? members : [only]) {
+  for (const node of only === undefined ? [...members, ...connectedRemotes(report.cib)] : [only]) {
     if (hasTime()) losses.push(yield* predictLoss(baseline, node));
   }
   return {
@@ -100,9 +102,12 @@ export function* predict(snapshot: Snapshot, only?: NamedNode, hasTime = () => t
     isSurvived: losses.every(({ isSurvived }) => isSurvived),
     summary: reportSummary(losses),
     losses,
-    offlineNodes: report.nodes.filter((node) => !members.includes(node)).map(({ name }) => name),
+    offlineNodes: [
+      ...report.nodes.filter((node) => !members.includes(node)),
+      ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
+    ].map(({ name }) => name),
     alreadyDown: [...services.values()].filter(isDown).map(({ id }) => id),
-    notes: notesOf(baseline, cluster),
+    notes: notesOf(baseline),
   };
 }
 
@@ -110,7 +115,7 @@ function isDown({ wanted, running, promoted }: Service): boolean {
   return wanted !== "stopped" && (wanted === "promoted" ? promoted : running).size === 0;
 }
 
-function* predictLoss(baseline: Baseline, node: NamedNode): Steps<NodeLoss> {
+function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const { report, replicated } = baseline;
   const survivors = survivorsOf(baseline, node);
   const fence = fenceProspect(baseline, node, survivors);
@@ -234,7 +239,7 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
     }));
 }
 
-function notesOf({ report, board, isBusy }: Baseline, cluster: Cluster): Finding[] {
+function notesOf({ report, board, isBusy, cluster }: Baseline): Finding[] {
   const notes: Finding[] = isBusy ? [BUSY] : [];
   if (board === undefined && cluster.canFence)
     notes.push({

@@ -15,12 +15,12 @@ export interface Service {
 
 export type Services = ReadonlyMap<string, Service>;
 
-/** Fence devices are no services: they are used wherever they run. */
+/** Fence devices are no services: they are used wherever they run. Nor are connections: only what runs on their nodes counts. */
 export function readServices({ instances, distrusted }: Cluster): Services {
   const services = new Map<string, Service>();
   for (const instance of instances) {
     const { primitive, active } = instance;
-    if (primitive.isFenceDevice || instance.removed) continue;
+    if (primitive.isFenceDevice || primitive.connectsTo !== undefined || instance.removed) continue;
 
     const id = instance.service.pool?.unique === true ? instance.id : primitive.id;
     const service = services.get(id) ?? {

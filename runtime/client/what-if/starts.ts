@@ -2,19 +2,25 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
-import { preflightOf } from "../../model/records/preflight.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { Finding } from "./types.ts";
 import { someNames } from "./wording.ts";
+
+export const UNCHECKED = "preflight-unavailable";
 
 /** A start that is not known to work. */
 export interface RiskyStart {
   readonly action: GraphAction;
   readonly service: string;
   readonly node: string;
-  readonly state: "not-ready" | "unknown";
+  /** `unchecked`: no preflight exists for it, so waiting would not tell. */
+  readonly state: "not-ready" | "unknown" | "unchecked";
   readonly reason: string;
   /** It fails, and all that follows from that is known. */
   readonly isContained?: boolean;
@@ -40,7 +46,16 @@ export function startRisk(
   if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
 
   const result = preflightOf(cib, primitive.id, node, moment);
-  return result.state === "ready" ? undefined : { action, service, node, ...result };
+  if (result.state === "ready") return undefined;
+
+  const reason = result.state === "unknown" ? whyUnchecked(cib, moment, primitive.id, node) : undefined;
+  return { action, service, node, ...result, ...(reason !== undefined && { state: "unchecked", reason }) };
+}
+
+function whyUnchecked(cib: Element, moment: Moment, resource: string, node: string): string | undefined {
+  if (remoteNodes(cib).has(node)) return "Remote and guest nodes run no preflight checks.";
+  const isImplicit = !primitivesById(configurationAt(cib, moment)).has(baseId(resource));
+  return isImplicit ? "The containers and addresses of bundles have no preflight check." : undefined;
 }
 
 export function unreadyReason({ node, reason }: RiskyStart): Finding {
@@ -49,12 +64,18 @@ export function unreadyReason({ node, reason }: RiskyStart): Finding {
 
 /** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
 export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
-  return findingsOf([...unready.filter(({ isContained }) => !isContained), ...unverified]);
+  return findingsOf([
+    ...unready.filter(({ isContained }) => !isContained),
+    ...unverified.filter(({ state }) => state === "unknown"),
+  ]);
 }
 
-/** The failed starts that only delay the recovery. */
-export function startWarnings({ unready }: StartRisks): Finding[] {
-  return findingsOf(unready.filter(({ isContained }) => isContained));
+/** The failed starts that only delay the recovery, and the starts that cannot be checked. */
+export function startWarnings({ unready, unverified }: StartRisks): Finding[] {
+  return findingsOf([
+    ...unready.filter(({ isContained }) => isContained),
+    ...unverified.filter(({ state }) => state === "unchecked"),
+  ]);
 }
 
 function findingsOf(starts: readonly RiskyStart[]): Finding[] {
@@ -62,6 +83,8 @@ function findingsOf(starts: readonly RiskyStart[]): Finding[] {
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);
     return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
+      if (state === "unchecked")
+        return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
       if (state === "unknown")
         return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
       const delay = isContained ? ", which delays the recovery" : "";

@@ -7,6 +7,7 @@ import type { QuorumConfig, QuorumVerdict } from "../../kernel/quorum/types.ts";
 import { evaluateView, runsServices } from "../../kernel/quorum/unfenced.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
+import type { RemoteNode } from "../../model/cib/remote-nodes.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { TWO_NODE_REMEDY, UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -29,6 +30,13 @@ export interface NamedNode {
   readonly name: string;
 }
 
+/** A member, or else a remote or guest node. */
+export interface LostNode {
+  readonly name: string;
+  readonly id?: NodeId;
+  readonly remote?: RemoteNode;
+}
+
 export interface Survivors {
   readonly nodes: readonly NamedNode[];
   /** Before the lost node is fenced. */
@@ -44,7 +52,7 @@ export function membersOf({ nodes, standing }: JoinedReport): NamedNode[] {
 }
 
 /** `alsoGone`: members that leave as well. */
-export function survivorsOf(input: QuorumInput, lost: NamedNode, alsoGone: readonly NamedNode[] = []): Survivors {
+export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readonly NamedNode[] = []): Survivors {
   const { report, moment, observations } = input;
   const before = report.standing;
   const remains = (id: NodeId): boolean => id !== lost.id && alsoGone.every((gone) => gone.id !== id);
@@ -67,7 +75,7 @@ export function survivorsOf(input: QuorumInput, lost: NamedNode, alsoGone: reado
   return {
     nodes,
     standing: { ...before, view, coordinator, quorate, primary: quorate && verdict.primary, votes, missing: [] },
-    needsFence: !runsServices(verdict),
+    needsFence: lost.remote === undefined && !runsServices(verdict),
     outlook: { ...describe(report, moment, verdict, nodes), votes, expectedVotes },
     doubts: verdict.arbiter === "granted" && isUnverified ? [doubt] : [],
   };

@@ -2,7 +2,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { findNode } from "../../model/edits/plan.ts";
+import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { hasCode, orThrow, refused } from "../../os/errors.ts";
@@ -13,7 +14,8 @@ import { readFencingBoard } from "../fencing.ts";
 import { queryReport } from "../session.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { observationsOf } from "./observations.ts";
-import type { JoinedReport, NamedNode } from "./survivors.ts";
+import { asLostNode } from "./remote-nodes.ts";
+import type { JoinedReport, LostNode } from "./survivors.ts";
 import type { WhatIfReport } from "./types.ts";
 
 const HISTORY_MS = 365 * 86_400_000;
@@ -69,8 +71,11 @@ async function joinedReport(connection: Connection): Promise<JoinedReport> {
   throw refused("no-coordinator", `${report.node.name} has not joined its cluster yet. Try again in a moment.`);
 }
 
-function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): NamedNode {
-  const name = nodes.some((one) => one.name === wanted) ? wanted : orThrow(findNode(cib, wanted)).name;
+function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): LostNode {
+  const name = nodes.some((one) => one.name === wanted) ? wanted : orThrow(findAnyNode(cib, wanted)).name;
+  const remote = remoteNodes(cib).get(name);
+  if (remote !== undefined && isConnected(cib, name)) return asLostNode(remote);
+
   const node = nodes.find((one) => one.name === name && standing.view.members.some(({ id }) => id === one.id));
   if (node !== undefined) return node;
   throw refused("not-found", `${name} is offline already. "systole status" shows the cluster without it.`);

@@ -21,7 +21,7 @@ import {
 import { FAILURES_ONLY } from "../edits/alert.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
-import { findNode, resourcePlaces } from "../edits/plan.ts";
+import { findAnyNode, nodeEntry, resourcePlaces } from "../edits/plan.ts";
 import { parameterRecord, renamesIn } from "../records/renamed-parameters.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import {
@@ -159,14 +159,20 @@ function needsId(name: string, given: Readonly<Record<string, string>>): boolean
   return rule.required["id"]?.defines === true || rule.oneAttributeOf?.some((names) => names.includes("id")) === true;
 }
 
-function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] {
+/** `around`: the running nodes, and the resources of the file, which define its remote nodes. */
+function nodeElements({ nodes = {} }: ClusterDocument, around: readonly Element[]): Element[] {
+  const cib = element("cib", {}, [element("configuration", {}, around)]);
   return Object.entries(nodes).map(([name, { attributes, utilization }]) => {
-    const node = findNode(cib, name);
+    const node = findAnyNode(cib, name);
     if ("refused" in node) throw new ConfigFileError(`nodes: ${node.refused}`);
-    return element("node", { id: node.id, uname: node.name }, [
-      ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
-      ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), generatedId),
-    ]);
+    return element(
+      "node",
+      node.element === undefined ? nodeEntry(node).attributes : { id: node.id, uname: node.name },
+      [
+        ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
+        ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), generatedId),
+      ],
+    );
   });
 }
 
@@ -215,7 +221,7 @@ export function configurationOf(
   const around = [nodes, resources, ...raw.filter(({ name }) => name === "tags")];
   const sections = new Map([
     ["crm_config", pairSet("cluster_property_set", "cib-bootstrap-options", pairsOf(document.properties), generatedId)],
-    ["nodes", nodeElements(document, cib)],
+    ["nodes", nodeElements(document, around)],
     ["resources", resources.children],
     ["constraints", constraintElements(document, agents, around)],
     [

@@ -36,6 +36,8 @@ export const markSchema = Type.Union([
     triggerEpochMs: Type.Optional(time),
     /** A fence device fails like a resource, but is no service. */
     isDevice: flag,
+    /** The guest node that the failed resource ran. Its services have ended too. */
+    guest: Type.Optional(name),
     /** The virtual IPs on that node through which clients reached this instance of a clone. They serve nobody without it. */
     addresses: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_ADDRESSES }))),
   }),

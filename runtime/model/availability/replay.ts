@@ -144,6 +144,7 @@ class Reader {
     if (cause === "failed") {
       const incident = this.#failed(mark);
       if (!mark.isDevice) this.outages.down(mark, { ...ending, incident: () => this.#blame(incident, resource) });
+      if (mark.guest !== undefined) this.#endServices(mark.guest, epochMs, incident, ending);
       for (const address of mark.addresses ?? []) {
         const blame = () => this.#blame(incident, address);
         this.outages.down({ resource: address, node, epochMs }, { ...ending, incident: blame });

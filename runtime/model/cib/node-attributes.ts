@@ -6,6 +6,7 @@ import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";
 import { propertiesOf } from "./properties.ts";
+import { remoteNodesIn } from "./remote-nodes.ts";
 import { hasParameterRules, type Lineage, readParameters } from "./resources.ts";
 
 function nodesOf({ element }: Configuration): readonly Element[] {
@@ -27,16 +28,17 @@ export function permanentAttributes(configuration: Configuration, name: string):
   return valuesOf(node, "instance_attributes", configuration.input);
 }
 
-/** A cluster node's attributes for rule evaluation, including built-in ones such as #uname. */
+/** A node's attributes for rule evaluation, including built-in ones such as #uname. */
 export function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
   const configuration = configurationAt(cib, moment);
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
+  const kind = remoteNodesIn(configuration).get(name)?.kind;
   const { id = name, uname = name } = node?.attributes ?? {};
   const values = nodeAttributes(configuration, id, childNamed(childNamed(cib, "status"), "node_state", id));
   const { clusterName } = propertiesOf(cib, moment);
   const site = permanentAttributes(configuration, name).get("site-name") ?? clusterName ?? values.get("site-name");
   const builtIn = {
-    "#kind": "cluster",
+    "#kind": kind === undefined ? "cluster" : kind === "remote" ? kind : "container",
     "#uname": uname,
     "#id": id,
     "#is_dc": `${sameText(cib.attributes["dc-uuid"], id)}`,
@@ -55,7 +57,8 @@ export function parametersByNode(
 ): ReadonlyMap<string, ReadonlyMap<string, string>> | undefined {
   const configuration = configurationAt(cib, moment);
   if (!hasParameterRules(resource, configuration.input.resolve)) return undefined;
-  const names = nodesOf(configuration).map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? "");
+  const listed = nodesOf(configuration).map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? "");
+  const names = [...new Set([...listed, ...remoteNodesIn(configuration).keys()])];
   const on = (name: string) => ({ ...configuration.input, nodeAttributes: ruleAttributes(cib, moment, name) });
   return new Map(names.map((name) => [name, readParameters(resource, on(name))]));
 }

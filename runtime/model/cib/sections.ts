@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element, withChildren } from "../../ker
 import type { CibPath } from "../../kernel/messages.ts";
 
 export const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
+export const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
 export const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 export const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 

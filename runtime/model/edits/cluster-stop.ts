@@ -99,6 +99,7 @@ export function clearPlacementEdits(cib: Element): CibEdit[] {
 /** Formats the members as `id:incarnation`, except those named in `but`. */
 function formatIncarnations(cib: Element, but: ReadonlySet<string> = new Set()): string {
   return childrenNamed(childNamed(cib, "status"), "node_state")
+    .filter(({ attributes }) => attributes["remote_node"] !== "true")
     .filter(({ attributes }) => attributes["in_ccm"] === "true" && !but.has(attributes["uname"] ?? ""))
     .map(({ attributes }) => `${attributes["id"]}:${attributes["systole-incarnation"] ?? 0}`)
     .join(" ");

@@ -2,9 +2,9 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
-import { CRM_CONFIG, configSection } from "../cib/sections.ts";
+import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { activationEdit, dormantSetting } from "../records/activation.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
@@ -19,15 +19,22 @@ import {
   refusedOption,
   setOption,
 } from "./options.ts";
-import { type EditPlan, type EditResult, findNode, joinPlans, type NodePlace, plan } from "./plan.ts";
+import {
+  type AnyNode,
+  type EditPlan,
+  type EditResult,
+  findAnyNode,
+  joinPlans,
+  nodeEntry,
+  nodeEntryEdits,
+  plan,
+} from "./plan.ts";
 
-const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
-
-function nodeTarget(node: NodePlace, kind: NodePairs = "attribute"): OptionTarget {
+function nodeTarget(node: AnyNode, kind: NodePairs = "attribute"): OptionTarget {
   const path = [...NODES, { name: "node", id: node.id }];
   const newSetId = `nodes-${node.id}`;
-  if (kind === "attribute") return { owner: node.element, path, set: "instance_attributes", newSetId };
-  return { owner: node.element, path, set: "utilization", newSetId: `${newSetId}-utilization` };
+  if (kind === "attribute") return { owner: nodeEntry(node), path, set: "instance_attributes", newSetId };
+  return { owner: nodeEntry(node), path, set: "utilization", newSetId: `${newSetId}-utilization` };
 }
 
 /** Node attributes, or utilization capacities. */
@@ -45,14 +52,14 @@ function nodeFlag(
   wanted: boolean,
   labels: readonly [string, string],
 ): EditResult {
-  const node = findNode(cib, name);
+  const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
   const optionTarget = nodeTarget(node);
   const now = isTrue(readOption(optionTarget, flag));
   const notes = competingSets(cib, optionTarget, [flag]);
   if (now === wanted) return plan([], `${node.name} is already ${labels[wanted ? 0 : 1]}.`, notes);
   const edits = wanted
-    ? setOption(cib, optionTarget, flag, flag === "standby" ? "on" : "true")
+    ? [...nodeEntryEdits(node), ...setOption(cib, optionTarget, flag, flag === "standby" ? "on" : "true")]
     : deleteOption(optionTarget, flag);
   return plan(edits, `${node.name} is now ${labels[wanted ? 0 : 1]}.`, notes);
 }
@@ -66,7 +73,7 @@ export function onlineEdits(cib: Element, node: string): EditResult {
 }
 
 /** Explains why a node stays in maintenance despite the configuration: `stop --keep-services` sets a transient attribute. */
-function transientMaintenance(cib: Element, { id, name }: NodePlace): string | undefined {
+function transientMaintenance(cib: Element, { id, name }: AnyNode): string | undefined {
   const state = childNamed(childNamed(cib, "status"), "node_state", id);
   const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
   const pairs = sets.flatMap((set) => childrenNamed(set, "nvpair"));
@@ -79,7 +86,7 @@ function transientMaintenance(cib: Element, { id, name }: NodePlace): string | u
 }
 
 function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClusterWide: boolean): EditResult {
-  const node = findNode(cib, name);
+  const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
   const on = "in maintenance: its resources are neither started, stopped nor monitored";
   const off = isClusterWide
@@ -108,7 +115,7 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
   return plan(edits, `The cluster is now ${labels}.`, notes);
 }
 
-export function nodePairs(node: NodePlace, kind: NodePairs): Record<string, string> {
+export function nodePairs(node: AnyNode, kind: NodePairs): Record<string, string> {
   return readOptions(nodeTarget(node, kind));
 }
 
@@ -120,14 +127,14 @@ export function nodeAttributeEdits(
   value: string | undefined,
   kind: NodePairs = "attribute",
 ): EditResult {
-  const node = findNode(cib, name);
+  const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
   const optionTarget = nodeTarget(node, kind);
   if (value !== undefined) {
     if (kind === "capacity" && !INTEGER.accepts(value)) {
       return { refused: `A capacity is ${INTEGER.wanted}, and "${value}" is none.` };
     }
-    const edits = setOption(cib, optionTarget, attribute, value);
+    const edits = [...nodeEntryEdits(node), ...setOption(cib, optionTarget, attribute, value)];
     const done = edits.length === 0 ? "is already" : "is now";
     return plan(edits, `The ${kind} ${attribute} of ${node.name} ${done} "${value}".`);
   }

@@ -110,10 +110,13 @@ function unavailabilityNote(cib: Element, { nodes }: ClusterStatus, name: string
   const transient = !hasPermanentStandby(cib, name);
   const leave = transient ? `systole attribute delete ${name} standby --transient` : `systole online ${name}`;
   const standby = node.standby ? ` It is in standby too: "${leave}" ends that.` : "";
-  if (node.kind === "member" && node.state === "offline") {
+  if (node.kind !== "member" && (node.state === "offline" || node.state === "unclean")) {
+    return `${name} is ${node.state}, ${effect}: "systole status" says why it is not connected.${standby}`;
+  }
+  if (node.state === "offline") {
     return `${name} is offline, ${effect}: start its node there with "systole node CONFIG", or its service.${standby}`;
   }
-  if (node.kind === "member" && node.state === "unclean") {
+  if (node.state === "unclean") {
     return `${name} is unclean, ${effect}: "systole status" shows the progress of its fencing. Afterwards start its node there with "systole node CONFIG", or its service.${standby}`;
   }
   return node.standby ? `${name} is in standby, ${effect}: "${leave}" ends that.` : undefined;

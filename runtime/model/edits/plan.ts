@@ -1,10 +1,11 @@
 // Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason and a remedy.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId } from "../cib/resources.ts";
-import { CONSTRAINTS, configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
+import { CONSTRAINTS, configSection, configuredNodes, NODES, RESOURCES } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { isTrue } from "../values/text.ts";
@@ -118,30 +119,36 @@ export interface AnyNode {
   readonly name: string;
 }
 
-/** Names of remote and guest nodes, from connection resources, remote-node meta attributes and the status section. */
+/** The configured remote nodes, and former ones that still have a state. */
 function remoteNames(cib: Element): string[] {
-  const names: string[] = [];
-  for (const { element } of resourcePlaces(cib).values()) {
-    const { id = "", class: kind, provider, type } = element.attributes;
-    if (kind === "ocf" && provider === "pacemaker" && type === "remote") names.push(id);
-    const pairs = childrenNamed(element, "meta_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
-    for (const { attributes } of pairs) {
-      if (attributes["name"] === "remote-node") names.push(attributes["value"] ?? "");
-    }
-  }
+  const names = [...remoteNodes(cib).keys()];
   for (const { attributes } of childrenNamed(childNamed(cib, "status"), "node_state")) {
     if (isTrue(attributes["remote_node"])) names.push(attributes["uname"] ?? attributes["id"] ?? "");
   }
   return names;
 }
 
+/** The members, and the remote and guest nodes. */
+export function allNodes(cib: Element): AnyNode[] {
+  const places = nodePlaces(cib);
+  const listed = new Set(places.map((place) => place.name));
+  const others = [...new Set(remoteNames(cib))].filter((name) => name !== "" && !listed.has(name));
+  return [...places, ...others.map((name) => ({ id: name, name }))];
+}
+
 /** Like `findNode`, including remote and guest nodes. */
 export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
-  const places: AnyNode[] = nodePlaces(cib);
-  for (const remote of remoteNames(cib)) {
-    if (remote !== "" && !places.some((place) => place.name === remote)) places.push({ id: remote, name: remote });
-  }
-  return nearest(places, name);
+  return nodePlaces(cib).find((place) => place.name === name) ?? nearest(allNodes(cib), name);
+}
+
+/** A remote or guest node gets its <node> with its first permanent attribute. */
+export function nodeEntry({ element: listed, id, name }: AnyNode): Element {
+  return listed ?? element("node", { type: "remote", id, uname: name });
+}
+
+/** Adds the <node> if it is missing. */
+export function nodeEntryEdits(node: AnyNode): CibEdit[] {
+  return node.element === undefined ? [{ edit: "put", parent: NODES, element: nodeEntry(node) }] : [];
 }
 
 /** Finds a node by name (case-insensitive) or id, or suggests the nearest name. */
@@ -149,13 +156,17 @@ export function findNode(cib: Element, name: string): NodePlace | Refused {
   return nearest(nodePlaces(cib), name);
 }
 
+const MAX_LISTED_NODES = 16;
+
 function nearest<Place extends AnyNode>(places: readonly Place[], name: string): Place | Refused {
   const wanted = name.toLowerCase();
   const found = places.find((node) => node.name.toLowerCase() === wanted) ?? places.find((node) => node.id === name);
   if (found !== undefined) return found;
   const names = places.map((node) => node.name);
   const hint = didYouMean(name, names);
-  const list = names.length === 0 ? " No nodes are configured." : ` The nodes are ${names.join(", ")}.`;
+  const more = names.length - MAX_LISTED_NODES;
+  const listed = names.slice(0, MAX_LISTED_NODES).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  const list = names.length === 0 ? " No nodes are configured." : ` The nodes are ${listed}.`;
   return { refused: `There is no node "${name}".${hint === "" ? list : hint}` };
 }
 

@@ -58,7 +58,7 @@ function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): St
   const steps: Step[] = [];
   const begun = new Map<string, Step>();
   for (const { kind: eventKind, code, node, resource, severity, epochMs, durationMs = 0 } of events) {
-    if (code === "departed")
+    if (code === "departed" || code === "remote-lost")
       for (const [title, step] of begun) if (step.node === node && begun.delete(title)) steps.push(step);
 
     const [, operation = "", result] = /^(.*?)(?:-(done|failed))?$/.exec(code) ?? [];

@@ -5,7 +5,8 @@ import { configurationAt } from "../cib/configuration.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
-import { type ConfiguredResource, isDisabled } from "../cib/resources.ts";
+import { REMOTE_AGENT } from "../cib/remote-nodes.ts";
+import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { configuredNodes } from "../cib/sections.ts";
 import { locatedResources } from "../dependencies.ts";
 import { historiesOf } from "../history/entries.ts";
@@ -57,7 +58,7 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
   return { banned, allowed };
 }
 
-/** The enabled primitives that the location constraints allow on the node, by id. Not fence devices, and nothing that runs in a container. */
+/** The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and nothing that runs in a container. */
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
   const { maintenance, symmetric } = propertiesIn(configuration);
@@ -69,6 +70,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
   for (const [id, resource] of primitivesById(configuration)) {
     const lineage = lineageOf(resource);
     if (resource.config.attributes["class"] === "stonith" || isDisabled(resource)) continue;
+    if (agentOf(resource) === REMOTE_AGENT) continue;
     if (lineage.some((one) => one.config.name === "bundle" || banned.has(one.id))) continue;
     if (!symmetric && !lineage.some((one) => allowed.has(one.id))) continue;
 

@@ -15,6 +15,9 @@ export const SECRETS_FEATURE_LEVEL = 6;
 export const SECRET_REQUEST = "secret:";
 
 export const SECRET_NAME_PATTERN = "^[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
+/** Also admits the keys of remote nodes. Their leading dot keeps them apart from every name that a client or a reference may use. */
+export const STORED_NAME_PATTERN = "^(\\.remote\\.)?[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
+const REMOTE_KEY_PREFIX = ".remote.";
 export const MAX_SECRET_BYTES = 65_536;
 export const MAX_SECRETS = 4_096;
 
@@ -44,18 +47,57 @@ export function setCommand(name: string): string {
   return `systole secret set ${isValidSecretName(name) ? name : "NAME"}`;
 }
 
-const recordsByProperties = new WeakMap<Element, ReadonlyMap<string, SecretRecord>>();
+/** The name under which the key of a remote node is stored. */
+export function remoteKeyName(node: string): string {
+  return `${REMOTE_KEY_PREFIX}${node}`;
+}
 
-/** By name. A damaged record counts as absent. */
-export function secretRecords(cib: Element): ReadonlyMap<string, SecretRecord> {
+/** A damaged record counts as absent. */
+type Records = ReadonlyMap<string, SecretRecord>;
+
+interface RecordsByKind {
+  readonly stored: Records;
+  readonly secrets: Records;
+  readonly remoteKeys: Records;
+}
+
+const recordsByProperties = new WeakMap<Element, RecordsByKind>();
+
+/** The operator's secrets, by name. */
+export function secretRecords(cib: Element): Records {
+  return recordsOf(cib).secrets;
+}
+
+/** The keys of remote nodes, by node name. */
+export function remoteKeyRecords(cib: Element): Records {
+  return recordsOf(cib).remoteKeys;
+}
+
+/** Everything that the members store, by stored name. */
+export function storedRecords(cib: Element): Records {
+  return recordsOf(cib).stored;
+}
+
+function recordsOf(cib: Element): RecordsByKind {
   const properties = configSection(cib, "crm_config") ?? cib;
-  const records = recordsByProperties.get(properties) ?? readRecords(cib);
+  const records = recordsByProperties.get(properties) ?? byKind(readRecords(cib));
   recordsByProperties.set(properties, records);
   return records;
 }
 
-function readRecords(cib: Element): ReadonlyMap<string, SecretRecord> {
+function byKind(stored: Records): RecordsByKind {
+  const secrets = new Map<string, SecretRecord>();
+  const remoteKeys = new Map<string, SecretRecord>();
+  for (const [name, record] of stored) {
+    if (name.startsWith(REMOTE_KEY_PREFIX)) remoteKeys.set(name.slice(REMOTE_KEY_PREFIX.length), record);
+    else secrets.set(name, record);
+  }
+  return { stored, secrets, remoteKeys };
+}
+
+function readRecords(cib: Element): Records {
   const records = new Map<string, SecretRecord>();
+  const storedName = new RegExp(STORED_NAME_PATTERN);
   for (const { kind, name, pair } of safetyRecords(cib)) {
     const parsed = kind === CLUSTER_SECRET ? tryParseJson(pair.attributes["value"] ?? "") : undefined;
     if (!isRecord(parsed)) continue;
@@ -63,7 +105,7 @@ function readRecords(cib: Element): ReadonlyMap<string, SecretRecord> {
     const { revision, changedEpochMs } = parsed;
     const secret = name.slice(kind.name.length);
     const isRevision = typeof revision === "string" && new RegExp(REVISION_PATTERN).test(revision);
-    if (isRevision && isValidSecretName(secret) && typeof changedEpochMs === "number")
+    if (isRevision && storedName.test(secret) && typeof changedEpochMs === "number")
       records.set(secret, { revision, changedEpochMs });
   }
   return records;

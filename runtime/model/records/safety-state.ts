@@ -49,6 +49,9 @@ export const CLUSTER_SECRET: SafetyKind = {
   instead: 'Use "systole secret set" or "systole secret delete".',
 };
 
+/** The valid invitation of a remote node (remote-access.ts). An old copy may have been revoked since. */
+export const REMOTE_INVITATION: SafetyKind = { of: "cluster", name: "systole-invited-" };
+
 /** A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts). */
 export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, fromBackup: true };
 
@@ -84,6 +87,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   WEB_TOKEN,
   WEB_REVOCATION,
   CLUSTER_SECRET,
+  REMOTE_INVITATION,
   ACTIVATION,
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },

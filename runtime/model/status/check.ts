@@ -1,8 +1,9 @@
 // `systole status --check`: reduces the status to a health level and its findings, for monitoring systems.
 
 import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./format.ts";
+import { isConnection, isDisabledNode, isRemote } from "./remote-nodes.ts";
 import { degradations, degradationText } from "./reports.ts";
-import type { ClusterStatus, ResourceStatus } from "./schema.ts";
+import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;
@@ -20,8 +21,9 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   // A node that has just started is not in the cluster yet.
   if (!quorum.quorate || !quorum.primary)
     found.push({ level: quorum.established && !quorum.unfenced ? 2 : 1, text: quorumReason(status) });
-  for (const { name, state, standby, maintenance, kind, leftRunning } of nodes) {
-    if (kind === "ping") continue;
+  for (const node of nodes) {
+    const { name, state, standby, maintenance, kind, leftRunning } = node;
+    if (kind === "ping" || isDisabledNode(node)) continue;
     if (leftRunning !== undefined) found.push({ level: 1, text: `${name} is ${leftRunningText(leftRunning)}` });
     else if (state === "unclean") found.push({ level: 2, text: `node ${name} is lost and not fenced yet` });
     else if (state !== "online") found.push({ level: 1, text: `node ${name} is ${state}` });
@@ -55,6 +57,7 @@ function resourceFindings(resource: ResourceStatus, disabledAbove: boolean): Fin
   const { id, members, activities } = resource;
   const disabled = disabledAbove || resource.disabled;
   if (resource.kind !== "primitive") return members.flatMap((member) => resourceFindings(member, disabled));
+  if (isConnection(resource)) return [];
   if (activities.some(({ blocked }) => blocked)) {
     return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
   }
@@ -99,6 +102,17 @@ export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] 
     const silent = online.filter(({ name }) => !reporting.some(({ node }) => node === name));
     return reporting.length === 0 ? [] : silent.map(({ name }) => ({ resource: id, node: name }));
   });
+}
+
+/** How many members, and how many remote and guest nodes, are online. */
+export function countOnline(
+  nodes: readonly NodeStatus[],
+): Record<"members" | "remotes", { online: number; all: number }> {
+  const count = (some: readonly NodeStatus[]) => ({
+    online: some.filter(({ state }) => state === "online").length,
+    all: some.length,
+  });
+  return { members: count(nodes.filter(({ kind }) => kind === "member")), remotes: count(nodes.filter(isRemote)) };
 }
 
 export function countRunning(resources: readonly ResourceStatus[]): { readonly running: number; readonly all: number } {

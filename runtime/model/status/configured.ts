@@ -4,7 +4,15 @@
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { valuesOf } from "../cib/attribute-sets.ts";
 import { type Configuration, variableParts } from "../cib/configuration.ts";
-import { agentOf, baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../cib/resources.ts";
+import {
+  agentOf,
+  baseId,
+  type ConfiguredResource,
+  isDisabled,
+  isResource,
+  primitivesOf,
+  readResource,
+} from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { parseBoolean } from "../values/text.ts";
@@ -12,13 +20,10 @@ import { type HistoryContext, type ResourceOnNode, readHistory } from "./history
 import { isKeptUnpromoted, isPromotable, stoppedStatus, topOf } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
-export const REMOTE_AGENT = "ocf:pacemaker:remote";
-
 interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs"> {
   readonly id: string;
   readonly agent: string;
-  /** The guest node that it hosts. */
-  readonly guest: string | undefined;
+  readonly isDisabled: boolean;
   readonly migrationThreshold: string | undefined;
   readonly fencesOnFailedStop: boolean;
   readonly isManaged: boolean;
@@ -38,12 +43,6 @@ interface CachedResource {
 interface CachedHistory {
   readonly history: ResourceOnNode;
   readonly promotable: boolean;
-}
-
-/** The resource that connects to a remote or guest node. */
-export interface Connection {
-  readonly resource: string;
-  readonly guest: boolean;
 }
 
 const known = new WeakMap<Configuration, Configured>();
@@ -68,7 +67,7 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
   return {
     id,
     agent: agentOf(resource),
-    guest: meta.get("remote-node"),
+    isDisabled: isDisabled(resource),
     promotable: isPromotable(top),
     failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
     migrationThreshold: meta.get("migration-threshold"),
@@ -97,8 +96,6 @@ function cachedResource(
 
 export class Configured {
   readonly primitives = new Map<string, Primitive>();
-  /** Remote nodes and guest nodes (VMs), by name. */
-  readonly connections = new Map<string, Connection>();
   /** The resource tree with everything stopped. */
   readonly tree: ResourceStatus[] = [];
   devices = 0;
@@ -120,11 +117,9 @@ export class Configured {
   #add({ stopped, primitives }: CachedResource): void {
     this.tree.push(stopped);
     for (const primitive of primitives) {
-      const { id, agent, guest } = primitive;
+      const { id, agent } = primitive;
       this.primitives.set(id, primitive);
       if (agent.startsWith("stonith:")) this.devices += 1;
-      if (guest !== undefined) this.connections.set(guest, { resource: id, guest: true });
-      else if (agent === REMOTE_AGENT) this.connections.set(id, { resource: id, guest: false });
     }
   }
 
@@ -146,7 +141,7 @@ export class Configured {
     const history = readHistory(element, node, { epochMs, fencing, promotable, failureTimeoutMs });
     if (history.hasFailures) return history;
     const { role, pending } = history.activity;
-    const isStopped = role === "Stopped" && pending === undefined && history.agent !== REMOTE_AGENT;
+    const isStopped = role === "Stopped" && pending === undefined;
     historyCache.set(element, isStopped ? "stopped" : { history, promotable });
     return isStopped ? undefined : history;
   }

@@ -9,6 +9,7 @@ import { isDegraded } from "./reports.ts";
 import type {
   Activity,
   ClusterStatus,
+  ConnectionStatus,
   FailedOperation,
   Failure,
   FencingRecord,
@@ -96,7 +97,8 @@ export function nodeLabel(node: NodeStatus): StatusLabel {
     node.coordinator ? "coordinator" : "",
     node.standby ? "standby" : "",
     node.maintenance ? "maintenance" : "",
-    node.kind === "member" ? "" : node.kind,
+    node.kind === "ping" ? node.kind : "",
+    connectionText(node),
   ].filter((extra) => extra !== "");
   const because = node.reason === undefined ? "" : ` because ${node.reason}`;
   const label = (sign: StatusLabel["sign"], tone: Tone, state: string): StatusLabel => ({
@@ -109,7 +111,7 @@ export function nodeLabel(node: NodeStatus): StatusLabel {
     case "online":
       return label("good", node.standby || node.maintenance ? "warn" : "good", "online");
     case "pending":
-      return label("busy", "warn", "joining");
+      return label("busy", "warn", pendingWord(node));
     case "shutting-down":
       return label("busy", "warn", "shutting down");
     case "offline":
@@ -117,6 +119,33 @@ export function nodeLabel(node: NodeStatus): StatusLabel {
     case "unclean":
       return label("bad", "bad", "UNCLEAN");
   }
+}
+
+export function pendingWord({ connection }: NodeStatus): "joining" | "connecting" | "reconnecting" {
+  if (connection === undefined) return "joining";
+  return connection.state === "reconnecting" ? "reconnecting" : "connecting";
+}
+
+const DISCONNECTIONS: Partial<Record<ConnectionStatus["state"], string>> = {
+  lost: "lost",
+  fenced: "fenced",
+  unreachable: "unreachable",
+  "never-connected": "not connected yet",
+  "not-joined": "has not joined",
+  disabled: "disabled",
+  deleted: "no longer configured",
+};
+
+/** "remote, connected to n1", "guest in vm on n2, disabled". Empty for a member. */
+export function connectionText({ connection, state }: NodeStatus): string {
+  if (connection === undefined) return "";
+  const { owner, host, hostNode, bundle } = connection;
+
+  const kind = bundle !== undefined ? `replica of ${bundle}` : host !== undefined ? `guest in ${host}` : "remote";
+  const where = hostNode === undefined ? "" : ` on ${hostNode}`;
+  const cause = state === "offline" ? DISCONNECTIONS[connection.state] : undefined;
+  const detail = owner === undefined || owner === hostNode ? cause : `connected to ${owner}`;
+  return `${kind}${where}${detail === undefined ? "" : `, ${detail}`}`;
 }
 
 /** "offline for an upgrade; 6 resources were left running" */

@@ -14,31 +14,30 @@ import { isTrue } from "../values/text.ts";
 import { readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
 
-function membersOf(
+function nodesOf(
   cib: Element,
   quorumState: QuorumState | undefined,
   moment: Moment,
 ): { nodes: NodeFacts[]; fencing: boolean } {
   const configuration = configurationAt(cib, moment);
   const fencing = propertiesIn(configuration).fencingEnabled;
-  const nodes = readNodes(cib, [], { quorumState, configuration }).filter(
-    ({ type }) => type !== "remote" && type !== "ping",
-  );
+  const nodes = readNodes(cib, [], { quorumState, configuration }).filter(({ type }) => type !== "ping");
   return { nodes: nodes.sort((a, b) => (a.name < b.name ? -1 : 1)), fencing };
 }
 
 /** All nodes, sorted by name. */
 export function clusterNodes(cib: Element, quorumState?: QuorumState, moment = lastWritten(cib)): ClusterNode[] {
-  return membersOf(cib, quorumState, moment).nodes.map(({ name, state, attributes }) => ({
+  return nodesOf(cib, quorumState, moment).nodes.map(({ name, type, state, attributes }) => ({
     name,
     online: state === "online",
+    ...(type === "remote" ? { remote: true } : {}),
     ...(isTrue(attributes.get("maintenance")) ? { maintenance: true } : {}),
   }));
 }
 
 /** A permanent or transient node attribute; undefined if it is unset or the node is unknown. */
 export function nodeAttribute(cib: Element, node: string, name: string, moment = lastWritten(cib)): string | undefined {
-  return membersOf(cib, undefined, moment)
+  return nodesOf(cib, undefined, moment)
     .nodes.find((one) => one.name === node)
     ?.attributes.get(name);
 }
@@ -51,7 +50,7 @@ export function runningInstances(
   moment = lastWritten(cib),
 ): RunningInstance[] {
   const base = baseId(resource);
-  const { nodes, fencing } = membersOf(cib, quorumState, moment);
+  const { nodes, fencing } = nodesOf(cib, quorumState, moment);
   const context = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing };
   return nodes.flatMap(({ name, state, nodeState }) => {
     // A resource may still run on a lost node until that is fenced, which clears its history.

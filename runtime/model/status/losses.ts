@@ -9,13 +9,15 @@ interface Event {
   readonly epochMs: number;
 }
 
+const DEPARTURES: ReadonlySet<string> = new Set(["departed", "remote-lost", "remote-left"]);
+
 export class NodeLosses {
   readonly #lostAtMs = new Map<string, number>();
 
   note({ code, node, severity, epochMs }: Event): void {
-    if (code !== "departed" || node === undefined) return;
+    if (!DEPARTURES.has(code) || node === undefined) return;
     // A node that leaves on purpose causes no warning.
-    if (severity === "warning") this.#lostAtMs.set(node, epochMs);
+    if (severity === "warning" || code === "remote-lost") this.#lostAtMs.set(node, epochMs);
     else this.#lostAtMs.delete(node);
   }
 

@@ -5,12 +5,16 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
+import { remoteNodesIn } from "../cib/remote-nodes.ts";
 import { configuredNodes } from "../cib/sections.ts";
 import { isTrue } from "../values/text.ts";
-import type { NodeState, NodeStatus } from "./schema.ts";
+import type { ConnectionStatus, NodeState, NodeStatus } from "./schema.ts";
 
 /** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
+
+/** The <node_state> attribute with the incarnation that it describes. */
+export const INCARNATION = "systole-incarnation";
 
 /** The node is lost, or is a member again without having been fenced. */
 export function needsFence({ state, restartedUnclean }: Pick<NodeStatus, "state" | "restartedUnclean">): boolean {
@@ -29,6 +33,7 @@ export interface NodeFacts {
   readonly reason?: string;
   readonly restartedUnclean?: true;
   readonly leftRunning?: NonNullable<NodeStatus["leftRunning"]>;
+  readonly connection?: ConnectionStatus;
 }
 
 export interface NodeContext {
@@ -49,19 +54,19 @@ export function readNodes(
   const elements = configuredNodes(cib);
   const nodes: NodeFacts[] = elements.map((element) => {
     const id = element.attributes["id"] ?? "";
-    return facts(
-      id,
-      element.attributes["uname"] ?? id,
-      element.attributes["type"] ?? "member",
-      element,
-      states.get(id),
-      context,
-    );
+    const { uname: name = id, type = "member" } = element.attributes;
+    return facts(id, name, type, element, states.get(id), context);
   });
   const known = new Set(nodes.map((node) => node.id));
   for (const { id, name } of configured) {
     if (!known.has(`${id}`)) nodes.push(facts(`${id}`, name, "member", undefined, states.get(`${id}`), context));
     known.add(`${id}`);
+  }
+  const named = new Set(nodes.map((node) => node.name));
+  for (const name of remoteNodesIn(context.configuration).keys()) {
+    if (known.has(name) || named.has(name)) continue;
+    nodes.push(facts(name, name, "remote", undefined, states.get(name), context));
+    known.add(name);
   }
   for (const [id, state] of states) {
     if (known.has(id)) continue;
@@ -84,9 +89,14 @@ function facts(
   const attributes = nodeAttributes(context.configuration, id, nodeState);
   const derived =
     type === "remote" || type === "ping"
-      ? { state: "offline" as const }
+      ? recordedConnection(type === "remote" ? nodeState : undefined)
       : deriveState(id, nodeState, attributes, context);
   return { id, name, type, element, nodeState, attributes, ...derived };
+}
+
+/** As the coordinator has recorded it. The status refines this by the histories (remote-nodes.ts). */
+function recordedConnection(nodeState: Element | undefined): DerivedState {
+  return { state: holds(nodeState?.attributes["in_ccm"]) ? "online" : "offline" };
 }
 
 /** Accepts `true`, or a timestamp (since Pacemaker 2.1.7). */
@@ -112,7 +122,7 @@ function deriveState(
   const member = view.members.find((one) => `${one.id}` === id);
   if (member !== undefined) {
     if (written.state === "online" || written.state === "shutting-down") return written;
-    const hasRestarted = Number(nodeState?.attributes["systole-incarnation"]) < member.incarnation;
+    const hasRestarted = Number(nodeState?.attributes[INCARNATION]) < member.incarnation;
     if (written.state === "unclean" && hasRestarted) {
       const reason = "it has restarted after a failure, and has to be fenced before it can take part";
       return { state: "pending", reason, restartedUnclean: true };

@@ -7,8 +7,8 @@ import type { Activity, ClusterStatus, ResourceStatus } from "./schema.ts";
 export interface PendingOperation {
   readonly action: string;
   readonly resource: string;
-  /** The id of the node. */
-  readonly node: number;
+  /** The id of a member, or the name of a remote node. */
+  readonly node: number | string;
 }
 
 interface Mark {

@@ -4,6 +4,7 @@ import Type, { type Static } from "typebox";
 
 export const MAX_READINESS_CHARACTERS = 2_000;
 export const MAX_FAULTS = 50;
+export const MAX_LOSSES = 1_024;
 
 const closed = { additionalProperties: false } as const;
 const text = Type.String({ maxLength: MAX_READINESS_CHARACTERS });
@@ -35,7 +36,7 @@ export const ReadinessSchema = Type.Object(
     ),
     losses: Type.Immutable(
       Type.Array(Type.Object({ node: text, verdict: VerdictSchema, text }, closed), {
-        maxItems: 1_024,
+        maxItems: MAX_LOSSES,
         description: "The outcome of the loss of each online node.",
       }),
     ),

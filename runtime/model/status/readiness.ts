@@ -2,9 +2,11 @@
 
 import { formatRoughDuration } from "../values/duration.ts";
 import type { StyledText } from "./format.ts";
+import { named } from "./problems/problem.ts";
 import type { Readiness } from "./readiness-schema.ts";
 
 const MAX_LOSSES_SHOWN = 4;
+const MAX_NODES_NAMED = 8;
 const TONES = { survives: "good", fails: "warn", unknown: "dim" } as const;
 
 /** Stands in for an assessment that is missing or outdated. */
@@ -28,7 +30,11 @@ export function readinessLines({ verdict, text, losses, ageMs }: Readiness): Sty
     if (loss.verdict === verdict) nodesByReason.set(loss.text, [...(nodesByReason.get(loss.text) ?? []), loss.node]);
   }
 
-  const reasons = [...nodesByReason].map(([reason, nodes]) => `Without ${nodes.join(" or ")}: ${reason}`);
+  const reasons = [...nodesByReason].map(([reason, nodes]) => `Without ${anyOf(nodes)}: ${reason}`);
   const more = reasons.length > MAX_LOSSES_SHOWN ? ['"systole what-if" shows the other nodes.'] : [];
   return [text, ...reasons.slice(0, MAX_LOSSES_SHOWN), ...more].map((line) => ({ text: line, tone: TONES[verdict] }));
+}
+
+function anyOf(nodes: readonly string[]): string {
+  return nodes.length > MAX_NODES_NAMED ? `any of ${named(nodes)}` : nodes.join(" or ");
 }

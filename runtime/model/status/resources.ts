@@ -1,5 +1,7 @@
 // Builds the status's resource tree from the configuration and the operation histories.
 
+import type { RemoteNode } from "../cib/remote-nodes.ts";
+import { engineOf, promotedReplicas } from "../cib/replicas.ts";
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import { compareText, parseBoolean } from "../values/text.ts";
@@ -10,6 +12,7 @@ import type { Activity, ResourceStatus } from "./schema.ts";
 export function* resourceTree(
   stopped: readonly ResourceStatus[],
   histories: readonly ResourceOnNode[],
+  remotes: ReadonlyMap<string, RemoteNode>,
 ): Steps<ResourceStatus[]> {
   const byBase = new Map<string, ResourceOnNode[]>();
   yield* eachInSteps(histories, (history) => {
@@ -17,13 +20,16 @@ export function* resourceTree(
     if (same === undefined) byBase.set(history.base, [history]);
     else same.push(history);
   });
-  const used = new Set<string>();
+  // The connection of a guest is implicit, and no orphan.
+  const used = new Set(remotes.keys());
   const tree: ResourceStatus[] = [];
   yield* eachInSteps(stopped, (resource) => tree.push(filled(resource, byBase, used)));
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
 export function isPromotable({ config, meta }: ConfiguredResource): boolean {
+  const engine = config.name === "bundle" ? engineOf(config) : undefined;
+  if (engine !== undefined) return promotedReplicas(engine) > 0;
   return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
 }
 

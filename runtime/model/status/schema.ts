@@ -23,12 +23,39 @@ const FenceAdviceSchema = Type.Object(
 );
 export type FenceAdvice = Static<typeof FenceAdviceSchema>;
 
+const ConnectionSchema = Type.Object(
+  {
+    state: Type.Enum([
+      "connected",
+      "connecting",
+      "reconnecting",
+      "lost",
+      "fenced",
+      "unreachable",
+      "never-connected",
+      "not-joined",
+      "stopped",
+      "disabled",
+      "deleted",
+    ]),
+    owner: Type.Optional(Type.String({ description: "The member that holds the connection." })),
+    server: Type.Optional(Type.String()),
+    port: Type.Optional(Type.Integer()),
+    host: Type.Optional(Type.String({ description: "The resource that runs a guest's machine or container." })),
+    hostNode: Type.Optional(Type.String({ description: "The node on which `host` runs." })),
+    bundle: Type.Optional(Type.String({ description: "The bundle of which it is a replica." })),
+  },
+  { description: "Present for a remote or guest node. Such a node is no member, and has no vote." },
+);
+export type ConnectionStatus = Static<typeof ConnectionSchema>;
+
 const NodeStatusSchema = Type.Object({
-  id: Type.String({ description: "Id of the <node> element; a number in Systole's own clusters." }),
+  id: Type.String({ description: "A member's number, or the name of a remote or guest node." }),
   name: Type.String(),
   kind: Type.Union([Type.Literal("member"), Type.Literal("remote"), Type.Literal("guest"), Type.Literal("ping")]),
   state: NodeStateSchema,
   reason: Type.Optional(Type.String({ description: "An explanation, if the state is neither online nor offline." })),
+  connection: Type.Optional(ConnectionSchema),
   restartedUnclean: Type.Optional(
     Type.Literal(true, { description: "It is pending, because it was not fenced after a failure." }),
   ),

@@ -1,5 +1,6 @@
 // Reduces each resource, instance and node to one displayed state. A state is "good" only if the cluster is observing it now.
 
+import { pendingWord } from "./format.ts";
 import { isDegraded } from "./reports.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
@@ -40,12 +41,14 @@ const RESOURCE_STATES = {
 const NODE_STATES = {
   unclean: { tone: "bad", meaning: "It has to be fenced. Until then, its resources may still be running." },
   joining: { tone: "busy", meaning: "It is a member, but runs no resources yet." },
+  connecting: { tone: "busy", meaning: "Its machine runs, but no member is connected to it yet." },
+  reconnecting: { tone: "busy", meaning: "No member holds its connection at the moment. Its resources keep running." },
   "shutting down": { tone: "busy", meaning: "It is about to leave the cluster." },
   offline: { tone: "neutral", meaning: "It has left the cluster, or was fenced." },
   "left running": { tone: "warn", meaning: "It is offline, and has left its resources running, unmonitored." },
   "no quorum": { tone: "warn", meaning: "It is online, in a partition without quorum." },
   maintenance: { tone: "warn", meaning: "It is online. Its resources are not started, stopped or monitored." },
-  standby: { tone: "warn", meaning: "It is online and votes, but may run no resources." },
+  standby: { tone: "warn", meaning: "It is online, but may run no resources. A member still votes." },
   online: { tone: "good", meaning: "It takes part in the cluster." },
 } as const satisfies Record<string, StateDisplay>;
 
@@ -143,7 +146,7 @@ function combined(parts: readonly ResourceWord[]): ResourceWord {
 
 function nodeWord(node: NodeStatus, context: Context): NodeWord {
   if (node.leftRunning !== undefined) return "left running";
-  if (node.state === "pending") return "joining";
+  if (node.state === "pending") return pendingWord(node);
   if (node.state === "shutting-down") return "shutting down";
   if (node.state !== "online") return node.state;
   if (!context.established) return "joining";

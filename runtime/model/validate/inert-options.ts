@@ -35,14 +35,7 @@ export const INERT_PROPERTIES: InertOptions<PropertyName> = {
 };
 
 export const INERT_RESOURCE_META: InertOptions<ResourceMetaName> = {
-  names: [
-    "container-attribute-target",
-    "remote-addr",
-    "remote-allow-migrate",
-    "remote-connect-timeout",
-    "remote-node",
-    "remote-port",
-  ],
+  names: ["container-attribute-target"],
   values: ["multiple-active=stop_only"],
 };
 

@@ -143,11 +143,17 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   provides: option(
     "For a fence agent that cuts off storage: unfencing. A node is then let in before its services start.",
   ),
-  "remote-addr": IGNORED,
-  "remote-allow-migrate": IGNORED,
-  "remote-connect-timeout": IGNORED,
-  "remote-node": IGNORED,
-  "remote-port": IGNORED,
+  "remote-addr": option("With remote-node: the address or host name of the guest.", "the value of remote-node"),
+  "remote-allow-migrate": option(
+    "With remote-node: the connection to the guest moves without a restart of its resources.",
+    "false",
+  ),
+  "remote-connect-timeout": option(
+    "With remote-node: how long the guest may take to accept its first connection.",
+    "60s",
+  ),
+  "remote-node": option("Makes the virtual machine that this resource runs a guest node with this name."),
+  "remote-port": option("With remote-node: the port of the daemon in the guest.", "3121"),
   requires: option(
     "When it may start: nothing, quorum, fencing or unfencing. Without this, fencing if that is enabled.",
   ),

@@ -66,3 +66,11 @@ export function addScores(one: number, other: number): number {
 export function formatScore(score: number): string {
   return score >= INFINITY ? "INFINITY" : score <= -INFINITY ? "-INFINITY" : String(score);
 }
+
+/** The limit of validation, which also keeps a damaged CIB from exhausting memory. */
+export const MAX_COUNT = 10_000;
+
+/** A whole number that is not negative; 0 if it is malformed. */
+export function countOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : Math.min(Math.max(0, leadingInteger(text) ?? 0), MAX_COUNT);
+}

@@ -3,7 +3,7 @@
 
 import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
-import type { TSchema } from "typebox";
+import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { parseJson } from "../../compat/json.ts";
@@ -18,7 +18,7 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import type { ArbiterSetting } from "../../plugin-host/contracts.ts";
 import { readTrustedKey, type SignatureRules } from "../../plugin-host/signatures.ts";
-import { type ConfigFile, configSchema } from "../../protocol/config-schema.ts";
+import { type ConfigFile, configSchema, type MachineFile } from "../../protocol/config-schema.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 
 /** Linux allows 108 bytes for a Unix socket path, including the final zero and the temporary suffix of listen.ts. */
@@ -154,22 +154,24 @@ export function parseConfig(text: string, file: string): NodeConfig {
 
 /** The keys as written, without defaults. Reads none of the files that they name. */
 export function parseConfigFile(text: string, file: string): ConfigFile {
-  if (text.length > MAX_CONFIG_BYTES) throw invalid(file, "", `is larger than ${MAX_CONFIG_BYTES} bytes`);
-  let value: unknown;
-  try {
-    value = parseJson(text);
-  } catch (error) {
-    throw notJson(file, errorText(error));
-  }
+  const value = parseConfigJson(text, file);
   refuseTwoTransports(value, file);
   refuseLossyOptions(value, file);
-  refuseUnknownKeys(configSchema, value, "", file);
-  const config = validated(value, file);
+  const config = validateConfig(configSchema, value, file);
   refuseContradictions(config, file);
   return config;
 }
 
-function invalid(file: string, where: string, what: string): SystoleError {
+export function parseConfigJson(text: string, file: string): unknown {
+  if (text.length > MAX_CONFIG_BYTES) throw invalid(file, "", `is larger than ${MAX_CONFIG_BYTES} bytes`);
+  try {
+    return parseJson(text);
+  } catch (error) {
+    throw notJson(file, errorText(error));
+  }
+}
+
+export function invalid(file: string, where: string, what: string): SystoleError {
   const place = where === "" ? "" : `${where} `;
   return new SystoleError(
     "config-invalid",
@@ -236,9 +238,11 @@ function refuseUnknownKeys(schema: TSchema, value: unknown, where: string, file:
   }
 }
 
-function validated(value: unknown, file: string): ConfigFile {
-  const validator = Compile(configSchema);
+export function validateConfig<Schema extends TSchema>(schema: Schema, value: unknown, file: string): Static<Schema> {
+  refuseUnknownKeys(schema, value, "", file);
+  const validator = Compile(schema);
   if (validator.Check(value)) return value;
+
   const [, errors] = validator.Errors(value);
   const [first] = errors;
   const where = (first?.instancePath ?? "")
@@ -299,15 +303,11 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     .sort((a, b) => a.id - b.id);
   const self = nodes.find((node) => node.name === config.node);
   if (self === undefined) throw invalid(file, `"node"`, `is not in "nodes"`);
-  const stateDirectory = absolute(config.stateDirectory);
-  const { log = {}, access = {}, sandbox = {} } = config;
+  const { access = {} } = config;
   return {
-    cluster: config.cluster,
+    ...machineSettings(config, file),
     self,
     nodes,
-    keyFile: absolute(config.keyFile),
-    stateDirectory,
-    socket: socketPath(absolute(config.socket ?? DEFAULT_SOCKET)),
     transport: { name: config.transport?.name ?? "udp", parameters: config.transport?.parameters ?? {} },
     ...timing(config, file),
     quorum: quorum(config, nodes, file),
@@ -315,21 +315,36 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     gatherMonitors: config.gatherMonitors ?? true,
     realTimePriority: config.realTimePriority ?? true,
     warnWithoutPriority: config.warnWithoutPriority ?? true,
-    plugins: config.plugins ?? [],
-    trustedPlugins: config.trustedPlugins ?? [],
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
     alertFolders: config.alertFolders?.map(absolute) ?? ALERT_DIRECTORIES,
     fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_DIRECTORIES,
+    watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
+    access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },
+    ...given({ metrics: config.metrics }),
+  };
+}
+
+/** The settings that members and remote nodes have in common. */
+export type MachineSettings = Pick<NodeConfig, keyof MachineFile | "file" | "baseDirectory">;
+
+export function machineSettings(config: MachineFile, file: string): MachineSettings {
+  const baseDirectory = dirname(resolve(file));
+  const absolute = (given: string): string => resolve(baseDirectory, given);
+  const { log = {}, sandbox = {} } = config;
+  return {
+    cluster: config.cluster,
+    keyFile: absolute(config.keyFile),
+    stateDirectory: absolute(config.stateDirectory),
+    socket: socketPath(absolute(config.socket ?? DEFAULT_SOCKET)),
+    plugins: config.plugins ?? [],
+    trustedPlugins: config.trustedPlugins ?? [],
     agentFolders: config.agentFolders?.map(absolute) ?? AGENT_DIRECTORIES,
     agentEnvironment: config.agentEnvironment ?? {},
-    watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
-    access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },
     sandbox: {
       requireSandbox: sandbox.requireSandbox ?? false,
       ...given({ wall: sandbox.bubblewrap ?? sandbox.wall, uid: sandbox.uid }),
     },
-    ...given({ metrics: config.metrics }),
     pluginSignatures: signatureRules(config, absolute, file),
     file: resolve(file),
     baseDirectory,
@@ -348,7 +363,7 @@ function locateNode(node: string, text: string, file: string): string {
   return at < 0 ? file : `line ${at + 1} of ${file}`;
 }
 
-function signatureRules(config: ConfigFile, absolute: (path: string) => string, file: string): SignatureRules {
+function signatureRules(config: MachineFile, absolute: (path: string) => string, file: string): SignatureRules {
   const { policy, keys = [] } = config.pluginSignatures ?? { policy: "off" as const };
   if (policy === "require" && keys.length === 0) {
     throw invalid(file, `"pluginSignatures"`, "requires signatures and names no key, so no plugin could ever run");

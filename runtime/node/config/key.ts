@@ -12,6 +12,18 @@ const KEY_TEXT = /^[0-9a-f]{64}$/i;
 
 const GROUP_AND_OTHERS = 0o077;
 
+/** How messages name a key, and what they advise. */
+export interface KeyKind {
+  readonly noun: string;
+  /** A sentence for a file that is missing or holds no key. */
+  remedy(path: string): string;
+}
+
+const CLUSTER_KEY: KeyKind = {
+  noun: "cluster key",
+  remedy: (path) => `Make one with "systole key new ${path}", or copy it from another node.`,
+};
+
 /**
  * Writes a new key to `path`, which must not exist. Returns the fingerprint, by which operators compare key files.
  * @throws SystoleError `key-exists`, `key-unwritable`.
@@ -57,28 +69,28 @@ export function keyFingerprint(key: Uint8Array): string {
 }
 
 /** @throws SystoleError `key-unreadable`, `key-permissions` (others may read it), `key-invalid`. */
-export function readKeyFile(path: string): Uint8Array {
-  const text = readPrivately(path).trim();
+export function readKeyFile(path: string, kind = CLUSTER_KEY): Uint8Array {
+  const text = readPrivately(path, kind).trim();
   if (!KEY_TEXT.test(text)) {
     throw new SystoleError(
       "key-invalid",
-      `${path} is not a cluster key (64 hexadecimal digits), so it cannot be used for encryption. Make one with "systole key new FILE" and copy it to every node.`,
+      `${path} is not a ${kind.noun} (64 hexadecimal digits), so it cannot be used for encryption. ${kind.remedy(path)}`,
     );
   }
   return Buffer.from(text, "hex");
 }
 
 /** Checks the mode on the open descriptor, so that the file cannot be swapped in between. */
-function readPrivately(path: string): string {
+function readPrivately(path: string, kind: KeyKind): string {
   let file: number;
   try {
     file = openSync(path, "r");
   } catch (error) {
-    const remedy =
-      systemCode(error) === "ENOENT"
-        ? `Make one with "systole key new ${path}", or copy it from another node.`
-        : `Let the user that runs the node read it.`;
-    throw new SystoleError("key-unreadable", `The cluster key ${path} cannot be read (${errorText(error)}). ${remedy}`);
+    const remedy = systemCode(error) === "ENOENT" ? kind.remedy(path) : `Let the user that runs the node read it.`;
+    throw new SystoleError(
+      "key-unreadable",
+      `The ${kind.noun} ${path} cannot be read (${errorText(error)}). ${remedy}`,
+    );
   }
   try {
     const { mode } = fstatSync(file);
@@ -86,13 +98,13 @@ function readPrivately(path: string): string {
       const shown = (mode & 0o777).toString(8).padStart(4, "0");
       throw new SystoleError(
         "key-permissions",
-        `The cluster key ${path} may be read by others (mode ${shown}), who could then impersonate a node, so it is refused. Run "chmod 600 ${path}"; if others may have read it, make a new one.`,
+        `The ${kind.noun} ${path} may be read by others (mode ${shown}), who could then impersonate a node, so it is refused. Run "chmod 600 ${path}"; if others may have read it, make a new one.`,
       );
     }
     return readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();
   } catch (error) {
     if (error instanceof SystoleError) throw error;
-    throw new SystoleError("key-unreadable", `The cluster key ${path} cannot be read (${errorText(error)}).`);
+    throw new SystoleError("key-unreadable", `The ${kind.noun} ${path} cannot be read (${errorText(error)}).`);
   } finally {
     closeSync(file);
   }

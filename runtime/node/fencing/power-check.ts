@@ -5,7 +5,9 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { INCARNATION } from "../../model/status/nodes.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
@@ -15,8 +17,10 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { NO_TIME, POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
+import { fenceTargets } from "../../services/fence-coverage.ts";
 import { canFence, deviceOn, deviceTimeoutMs, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { levelsFor } from "../../services/fencer/fence.ts";
+import { remoteState } from "../../services/remote/node-state.ts";
 import { checkSlot } from "./sbd-disk.ts";
 
 /** A quarter of a requested check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
@@ -33,7 +37,7 @@ export interface PowerCheckDeps {
   readonly nodes: () => readonly string[];
   readonly cib: () => Element;
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
-  /** Undefined for a node that is no member. */
+  /** Undefined for a node that is offline. */
   readonly incarnationOf?: (node: string) => number | undefined;
 }
 
@@ -210,12 +214,22 @@ export function createPowerCheck(
   const { self, nodes, plugins } = deps;
   return new PowerCheck({
     self: nodes.find(({ id }) => id === self)?.name ?? "",
-    nodes: () => nodes.map(({ name }) => name),
+    nodes: () =>
+      fenceTargets(
+        cluster.cib,
+        momentNow(),
+        nodes.map(({ name }) => name),
+      ),
     cib: () => cluster.cib,
     call: (call) => plugins.call("fence-device", call),
     incarnationOf: (node) => {
       const wanted = nodes.find(({ name }) => name === node)?.id;
+      if (wanted === undefined) return remoteIncarnation(cluster.cib, node);
       return cluster.standing?.view.members.find(({ id }) => id === wanted)?.incarnation;
     },
   });
+}
+
+function remoteIncarnation(cib: Element, name: string): number | undefined {
+  return isConnected(cib, name) ? Number(remoteState(cib, name)?.attributes[INCARNATION] ?? 0) : undefined;
 }

@@ -10,8 +10,10 @@ export { AGENT_REQUEST_FEATURE_LEVEL as LEVEL_OF_AGENT_REQUESTS } from "../../pr
 
 /** `execute` never rejects. */
 export function serveAgentRequests(rpc: PeerRpc, execute: (request: AgentRequest) => Promise<RequestOutcome>): void {
-  rpc.serve("agent", async ({ question: { resource, call, timeoutMs } }) => {
-    return { outcome: await execute({ id: randomUUID(), resource, ...requestOf(call), timeoutMs }) };
+  rpc.serve("agent", async ({ question: { resource, call, timeoutMs }, remote }) => {
+    return {
+      outcome: await execute({ id: randomUUID(), resource, ...requestOf(call), timeoutMs, ...given({ remote }) }),
+    };
   });
 }
 

@@ -28,15 +28,18 @@ export interface OutputDeps {
 }
 
 export function serveOutput(rpc: PeerRpc, deps: OutputDeps): void {
-  rpc.serve("output", async ({ query }) => {
-    const untilMs = performance.now() + (query.waitMs ?? 0);
-    for (;;) {
-      const outputs = await readOutputs(query, deps);
-      const hasNews = outputs.some((one) => "lines" in one && (one.lines.length > 0 || one.skippedBytes > 0));
-      if (hasNews || performance.now() + POLL_MS > untilMs) return { outputs };
-      await sleep(POLL_MS, undefined, { ref: false });
-    }
-  });
+  rpc.serve("output", ({ query }) => awaitOutput(query, deps));
+}
+
+/** Resolves when there are new lines, or after the query's `waitMs`. */
+export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcResult<"output">> {
+  const untilMs = performance.now() + (query.waitMs ?? 0);
+  for (;;) {
+    const outputs = await readOutputs(query, deps);
+    const hasNews = outputs.some((one) => "lines" in one && (one.lines.length > 0 || one.skippedBytes > 0));
+    if (hasNews || performance.now() + POLL_MS > untilMs) return { outputs };
+    await sleep(POLL_MS, undefined, { ref: false });
+  }
 }
 
 async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, redact }: OutputDeps): Promise<Outputs> {

@@ -18,17 +18,23 @@ export interface PeerTrial {
   readonly text: string;
 }
 
-/** If `run` rejects, the version is refused with the error's text. */
-export function serveTrials(rpc: PeerRpc, run: (trial: TrialRequest) => Promise<RpcResult<"proof">>): void {
+type RunTrial = (trial: TrialRequest) => Promise<RpcResult<"proof">>;
+
+export function serveTrials(rpc: PeerRpc, run: RunTrial): void {
+  rpc.serve("proof", trialRunner(run));
+}
+
+/** Limits the concurrent trials. If `run` rejects, the version is refused with the error's text. */
+export function trialRunner(run: RunTrial): RunTrial {
   let running = 0;
-  rpc.serve("proof", async (trial) => {
+  return async (trial) => {
     if (running >= MAX_TRIALS)
       return { good: false, text: `it is testing ${MAX_TRIALS} other new versions. Try again when they are done.` };
     running += 1;
     const { good, text } = await run(trial).catch((error: unknown) => ({ good: false, text: errorText(error) }));
     running -= 1;
     return { good, text: text.slice(0, MAX_RPC_TEXT) };
-  });
+  };
 }
 
 /** Runs the trial on all peers but those in `except`. Never rejects. */

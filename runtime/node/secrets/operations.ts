@@ -14,6 +14,7 @@ import {
   secretRecordEdit,
   secretRecords,
   secretUsers,
+  storedRecords,
 } from "../../model/records/cluster-secrets.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
@@ -65,22 +66,16 @@ export class SecretOperations {
     if (Buffer.byteLength(value) > MAX_SECRET_BYTES)
       throw new SystoleError("too-large", `The value has more than ${MAX_SECRET_BYTES} bytes. Nothing was changed.`);
 
-    const version = await this.#commit(who, `The secret ${name} has a new value.`, async (cib) => {
-      const records = secretRecords(cib);
-      if (records.size >= MAX_SECRETS && !records.has(name))
-        throw new SystoleError("too-large", `The cluster has ${MAX_SECRETS} secrets, which is the limit. Delete one.`);
-
-      const revision = randomBytes(16).toString("hex");
-      await this.#stage({ name, revision, base: configurationVersion(cib), value });
-      return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
-    });
+    const version = await this.commit(who, `The secret ${name} has a new value.`, async (cib) => [
+      await this.store(cib, name, value),
+    ]);
 
     return confirmations(await this.#collectHoldings(version), ({ current }) => current.includes(name));
   }
 
   /** @throws SystoleError `no-quorum`, `node-too-old`, `not-found`, `needed`, `stale`, `unknown` */
   async delete({ who, name, force }: ApiParams<"secret-delete">): Promise<ApiResult<"secret-delete">> {
-    const version = await this.#commit(who, `The secret ${name} is deleted.`, async (cib) => {
+    const version = await this.commit(who, `The secret ${name} is deleted.`, async (cib) => {
       const records = secretRecords(cib);
       if (!records.has(name))
         throw new SystoleError("not-found", `There is no secret ${name}.${didYouMean(name, [...records.keys()])}`);
@@ -90,7 +85,7 @@ export class SecretOperations {
         const text = `The secret ${name} was not deleted, because it is used by ${users.join(", ")}. Change the configuration first.`;
         throw new SystoleError("needed", text);
       }
-      return secretRecordEdit(cib, name, undefined);
+      return [secretRecordEdit(cib, name, undefined)];
     });
 
     const all = await this.#collectHoldings(version);
@@ -112,14 +107,28 @@ export class SecretOperations {
     return { secrets, hasQuorum: standing?.primary === true };
   }
 
-  /** The edit applies to exactly the configuration that `prepare` has seen. */
-  #commit(who: string, why: string, prepare: (cib: Element) => Promise<CibEdit>): Promise<CibVersion> {
+  /** Stages the value, and returns the edit that makes it current. Only for the `prepare` of a `commit`. */
+  async store(cib: Element, name: string, value: string): Promise<CibEdit> {
+    const records = storedRecords(cib);
+    if (records.size >= MAX_SECRETS && !records.has(name)) {
+      const text = `The cluster has ${MAX_SECRETS} secrets and keys of remote nodes, which is the limit. Delete one.`;
+      throw new SystoleError("too-large", text);
+    }
+
+    const revision = randomBytes(16).toString("hex");
+    await this.#stage({ name, revision, base: configurationVersion(cib), value });
+    return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
+  }
+
+  /** The edits apply to exactly the configuration that `prepare` has seen. @throws SystoleError `no-quorum`, `node-too-old`, `stale`, `unknown` */
+  commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {
     const { host } = this.#deps;
     return this.#inTurn(async () => {
       for (let attempt = 1; ; attempt += 1) {
         this.#requireMembers();
         const { cib } = host;
-        const edits = [await prepare(cib)];
+        const edits = await prepare(cib);
+        if (edits.length === 0) return configurationVersion(cib);
 
         const id = `${SECRET_REQUEST}${randomUUID()}`;
         const outcome = await host.change({ id, edits, base: configurationVersion(cib), who, why });
@@ -138,13 +147,16 @@ export class SecretOperations {
   #requireMembers(): readonly number[] {
     const { standing } = this.#deps.host;
     if (standing?.primary !== true || !standing.established)
-      throw new SystoleError("no-quorum", `Secrets cannot be changed without quorum. ${standing?.reason ?? ""}`.trim());
+      throw new SystoleError(
+        "no-quorum",
+        `Secrets and keys cannot be changed without quorum. ${standing?.reason ?? ""}`.trim(),
+      );
 
     const { members } = standing.view;
     const older = members.filter(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL);
     if (older.length > 0) {
       const names = older.map(({ id }) => this.#nameOf(id)).join(", ");
-      const text = `Nothing was changed: the older release on ${names} cannot store secrets. Upgrade all nodes first.`;
+      const text = `Nothing was changed: the older release on ${names} cannot store secrets or the keys of remote nodes. Upgrade all nodes first.`;
       throw new SystoleError("node-too-old", text);
     }
     return members.map(({ id }) => id);

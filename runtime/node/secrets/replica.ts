@@ -11,11 +11,15 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { baseId, fenceDevicesOf } from "../../model/cib/resources.ts";
 import {
+  isValidSecretName,
+  remoteKeyName,
+  remoteKeyRecords,
   SECRETS_FEATURE_LEVEL,
   secretRecords,
   secretReference,
   secretUsers,
   setCommand,
+  storedRecords,
 } from "../../model/records/cluster-secrets.ts";
 import { poll } from "../../os/poll.ts";
 import type { PluginHost, SecretLookup } from "../../plugin-host/contracts.ts";
@@ -71,7 +75,7 @@ export class SecretReplica {
   /** Call after each change of the CIB or the view. */
   changed(): void {
     const { cib, standing } = this.#deps.host;
-    const seen = [secretRecords(cib), versionOf(cib).epoch, standing];
+    const seen = [storedRecords(cib), versionOf(cib).epoch, standing];
     if (seen.every((part, index) => part === this.#seen[index])) return;
 
     this.#seen = seen;
@@ -85,13 +89,15 @@ export class SecretReplica {
 
   /** The current value. Needs no quorum, and asks the members only if it is missing. */
   async value(name: string): Promise<string | undefined> {
-    const record = secretRecords(this.#deps.host.cib).get(name);
+    const record = storedRecords(this.#deps.host.cib).get(name);
     if (record !== undefined && !this.has(name)) await this.#fetch([record.revision]);
     return this.#current(name);
   }
 
   /** The value for a call of the resource, device or alert `owner`. */
   async read(name: string, owner: string): Promise<SecretLookup> {
+    if (!isValidSecretName(name)) return { problem: `${secretReference(name)} is not the name of a secret.` };
+
     const secret = await this.value(name);
     if (secret !== undefined) return { secret };
 
@@ -102,13 +108,21 @@ export class SecretReplica {
 
   /** For the health check. */
   get findings(): Finding[] {
-    const missing = [...secretUsers(this.#deps.host.cib).keys()].filter((name) => !this.#isStored(name));
-    return missing.slice(0, MAX_FINDINGS).map((name) => {
+    const { cib } = this.#deps.host;
+    const missing = [...secretUsers(cib).keys()].filter((name) => !this.#isStored(name));
+    const secrets = missing.map((name): Finding => {
       const text = this.has(name)
         ? `${secretReference(name)} is not on this node's disk.`
         : this.#describeMissing(name);
       return { topic: "cluster", text, command: setCommand(name) };
     });
+
+    const keyless = [...remoteKeyRecords(cib).keys()].filter((node) => !this.#isStored(remoteKeyName(node)));
+    const keys = keyless.map((node): Finding => {
+      const text = `The key of the remote node ${node} is not on this node's disk.`;
+      return { topic: "cluster", text, command: `systole remote invite ${node}` };
+    });
+    return [...secrets, ...keys].slice(0, MAX_FINDINGS);
   }
 
   close(): void {
@@ -118,12 +132,12 @@ export class SecretReplica {
 
   #current(name: string): string | undefined {
     const { host, files } = this.#deps;
-    return files.get(secretRecords(host.cib).get(name)?.revision ?? "")?.value;
+    return files.get(storedRecords(host.cib).get(name)?.revision ?? "")?.value;
   }
 
   #isStored(name: string): boolean {
     const { host, files } = this.#deps;
-    return files.isDurable(secretRecords(host.cib).get(name)?.revision ?? "");
+    return files.isDurable(storedRecords(host.cib).get(name)?.revision ?? "");
   }
 
   #describeMissing(name: string): string {
@@ -170,7 +184,7 @@ export class SecretReplica {
     const { host, files, timers } = this.#deps;
     if (this.#isClosed) return;
 
-    const revisions = [...secretRecords(host.cib).values()].map(({ revision }) => revision);
+    const revisions = [...storedRecords(host.cib).values()].map(({ revision }) => revision);
     await this.#fetch(revisions);
     if (this.#isClosed) return;
 
@@ -220,7 +234,7 @@ export class SecretReplica {
     // Elsewhere, the end of the log may still be discarded.
     if (this.#isClosed || host.standing?.primary !== true || !host.standing.established) return true;
 
-    const records = secretRecords(host.cib);
+    const records = storedRecords(host.cib);
     const version = configurationVersion(host.cib);
     const dead = files.all.filter(
       ({ name, revision, base }) => records.get(name)?.revision !== revision && compareVersions(base, version) < 0,

@@ -10,7 +10,9 @@ import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { KnownSecrets } from "../diagnostics/known-secrets.ts";
 import type { NodeHost } from "../node-host.ts";
+import { RemoteKeys } from "../remote/keys.ts";
 import { SecretFiles } from "./files.ts";
+import { type OperationsDeps, SecretOperations } from "./operations.ts";
 import { type RecoveryDeps, SecretRecovery } from "./recovery.ts";
 import { type ReplicaDeps, SecretReplica } from "./replica.ts";
 
@@ -28,10 +30,12 @@ export async function loadSecretFiles(config: NodeConfig, log: Log, known: Known
 export interface SecretServiceDeps extends Pick<RecoveryDeps, "self" | "machine">, Pick<ReplicaDeps, "files"> {
   readonly plugins: Pick<PluginHost, "startedParameters" | "followMovedSecrets">;
   readonly host: NodeHost;
+  readonly config: OperationsDeps["config"];
 }
 
 export interface SecretService {
   readonly replica: SecretReplica;
+  readonly remoteKeys: RemoteKeys;
   close(): Promise<void>;
 }
 
@@ -59,17 +63,20 @@ export function startSecretService(deps: SecretServiceDeps): SecretService {
     onMiss: (name, owner) => recovery.missed(name, owner),
     onArrival: () => recovery.changed(),
   });
+  const remoteKeys = new RemoteKeys({ host: deps.host, replica, operations: new SecretOperations(deps) });
 
   const followMoves = moveFollower(deps);
   const changed = (): void => {
     followMoves();
     replica.changed();
+    remoteKeys.changed();
     recovery.changed();
   };
   const stopListening = deps.host.events.listen({ event: () => undefined, changed });
 
   return {
     replica,
+    remoteKeys,
     close() {
       stopListening();
       recovery.close();

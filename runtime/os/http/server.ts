@@ -4,8 +4,9 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { errorText, SystoleError, systemCode } from "../errors.ts";
+import { errorText, SystoleError } from "../errors.ts";
 import { ConnectionLimit, type Peer } from "./connections.ts";
+import { listenError } from "./listen-error.ts";
 
 /** A client that has not sent its request by then is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -77,26 +78,5 @@ function makeServer({ name, tls }: HttpServerOptions, listener: RequestListener)
   } catch (error) {
     const text = `The certificate or key is invalid, so ${name} does not start (${errorText(error)}). Give a matching pair in PEM format.`;
     throw new SystoleError("config-invalid", text);
-  }
-}
-
-function listenError(error: unknown, { name, address, port }: HttpServerOptions): SystoleError {
-  const at = `${address} port ${port}`;
-  switch (systemCode(error)) {
-    case "EADDRINUSE":
-      return new SystoleError("port-used", `${at} is in use, so ${name} does not start. Choose another port.`);
-    case "EACCES":
-      return new SystoleError(
-        "port-permission",
-        `${at} needs more permissions than this user has. Use a port above 1023.`,
-      );
-    case "EADDRNOTAVAIL":
-    case "ENOTFOUND":
-      return new SystoleError("address-missing", `This machine has no address ${address}, so ${name} does not start.`);
-    default:
-      return new SystoleError(
-        "socket-failed",
-        `${at} cannot be opened, so ${name} does not start (${errorText(error)}).`,
-      );
   }
 }

@@ -66,6 +66,6 @@ export function placementOf(options: Given<SharedOption>, scope: Scope | undefin
 /** The node attribute of a promotion score. The instances of a clone share it. @throws ToolError */
 export function promotionName(given: string | undefined, { resource }: ToolContext): string {
   const owner = given || resource;
-  if (owner === undefined) throw new ToolError("usage", "No resource specified. Only its agent may leave it out.");
+  if (!owner) throw new ToolError("usage", "No resource specified. Only its agent may leave it out.");
   return `master-${resource === undefined ? owner : baseId(owner)}`;
 }

@@ -1,10 +1,10 @@
 // Finds and edits the nvpairs that crm_attribute addresses, as they are written: rules are not evaluated. New ids are those of Pacemaker's tools.
 
-import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import type { OptionTarget } from "../../model/edits/options.ts";
-import { type AnyNode, findAnyNode, findNode, freshId, stepTo } from "../../model/edits/plan.ts";
+import { type AnyNode, findAnyNode, findNode, freshId, nodeEntryEdits, stepTo } from "../../model/edits/plan.ts";
 import { isAgentWritten } from "../../model/records/agent-written.ts";
 import { nodeStatePath } from "../../services/attributes/edits.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -99,10 +99,6 @@ export function addPair(cib: Element, target: OptionTarget, { name, value, set, 
   return { edit: "set", path, attributes: { name, value } };
 }
 
-/** A remote or guest node gets its <node> with its first permanent attribute. */
 export function addNodeEntry(cib: Element, { scope, node }: Place): CibEdit[] {
-  const found = scope === "nodes" ? requireNode(cib, node) : undefined;
-  if (found === undefined || found.element !== undefined) return [];
-  const entry = element("node", { type: "remote", id: found.id, uname: found.name });
-  return [{ edit: "put", parent: [{ name: "configuration" }, { name: "nodes" }], element: entry }];
+  return scope === "nodes" ? nodeEntryEdits(requireNode(cib, node)) : [];
 }

@@ -4,7 +4,9 @@ import { readFencingBoard } from "../../client/fencing.ts";
 import { clockText, zonedText } from "../../compat/status/results.ts";
 import { escapeXml, formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
+import { fenceTargets } from "../../services/fence-coverage.ts";
 import { readDevices, serves } from "../../services/fencer/devices.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -79,7 +81,8 @@ async function findDevice({ cib }: ToolContext, id: string) {
 export async function printTargets(output: Output, id: string): Promise<void> {
   const device = await findDevice(output, id);
   const { nodes } = await output.localNode();
-  const names = nodes.map(({ name }) => name).filter((name) => serves(device, name));
+  const members = nodes.map(({ name }) => name);
+  const names = fenceTargets(await output.cib.read(), momentNow(), members).filter((name) => serves(device, name));
   printList(output, "fence targets", "target", names);
 }
 

@@ -2,7 +2,7 @@
 
 import { formatXml } from "../../compat/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
-import { configuredNodes } from "../../model/cib/sections.ts";
+import { allNodes } from "../../model/edits/plan.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
 import { refuseStrayArguments } from "../attributes/options.ts";
 import { requireNode } from "../attributes/pairs.ts";
@@ -72,7 +72,7 @@ function parseDelay(text: string | undefined, { resource }: ToolContext): number
 async function query(context: ToolContext, name: string, node: string | undefined, asXml: boolean): Promise<void> {
   const [local, cib] = [await context.localNode(), await context.cib.read()];
   const wanted = node === undefined ? undefined : requireNode(cib, node).name;
-  const values = configuredNodes(cib).flatMap(({ attributes: { id = "", uname: host = id } }) => {
+  const values = allNodes(cib).flatMap(({ id, name: host }) => {
     const value = readTransient(cib, local, { id, name: host }, name);
     return value === undefined ? [] : [{ host, value }];
   });

@@ -2,9 +2,8 @@
 
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
-import { readOption } from "../../model/edits/options.ts";
-import { resourcePlaces } from "../../model/edits/plan.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { withDeadline } from "../../os/deadline.ts";
@@ -101,14 +100,8 @@ function allNodes(cib: Element): { type: string; name: string; id: string }[] {
   const members = configuredNodes(cib).flatMap(({ attributes: { id = "", uname: name = id, type } }) =>
     type === "remote" ? [] : [{ type: "cluster", name, id }],
   );
-  const places = [...resourcePlaces(cib).values()];
-  const guests = places.flatMap(({ element: owner, path }) => {
-    const name = readOption({ owner, path, set: "meta_attributes", newSetId: "" }, "remote-node");
-    return name === undefined ? [] : [{ type: "guest", name, id: name }];
-  });
-  const remotes = places.flatMap(({ element: { attributes } }) => {
-    const { id = "", provider, type } = attributes;
-    return provider === "pacemaker" && type === "remote" ? [{ type: "remote", name: id, id }] : [];
-  });
-  return [...members, ...guests, ...remotes];
+  const others = [...remoteNodes(cib).values()];
+  const listed = (type: string) =>
+    others.flatMap(({ name, kind }) => (kind === type ? [{ type, name, id: name }] : []));
+  return [...members, ...listed("guest"), ...listed("remote")];
 }

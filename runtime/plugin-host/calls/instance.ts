@@ -10,6 +10,7 @@ import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
 import type { Report } from "../../model/records/resource-report.ts";
 import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
 import { type CapabilityCall, createTracer } from "../capabilities/call-trace.ts";
+import { ownAttribute } from "../capabilities/cluster.ts";
 import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants } from "../capabilities/grants.ts";
@@ -22,7 +23,7 @@ import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
-import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
+import type { ClusterReader, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
 /** Dependencies that all instances of a node share. */
 export interface InstanceDeps
@@ -35,7 +36,7 @@ export interface InstanceDeps
   readonly log: (line: PluginLogLine) => void;
   readonly onEvent: (event: PluginEvent) => void;
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
-  readonly cluster?: ClusterView;
+  readonly cluster?: ClusterReader;
   /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Receives each capability call with its result. */
@@ -87,7 +88,7 @@ export function promotionAttribute(resource: string): string {
 function attributeSetter(deps: InstanceDeps, limits: InstanceLimits): InstanceDeps["onAttribute"] {
   const lastSet = new Map<string, string | null>();
   return (name, value, dampeningMs) => {
-    const current = deps.cluster?.attribute(deps.nodeName, name) ?? null;
+    const current = ownAttribute(deps.cluster, deps.nodeName, name) ?? null;
     if (lastSet.get(name) === value && current === value) return;
     limits.count("attributes");
     lastSet.set(name, value);

@@ -2,7 +2,7 @@
 
 import { AgentError, type Attributes } from "../../../sdk/mod.ts";
 import { plainText } from "../../model/one-line.ts";
-import type { ClusterView } from "../types.ts";
+import type { ClusterReader } from "../types.ts";
 import { type Guard, viewOrRefuse } from "./cluster.ts";
 import type { Grants } from "./grants.ts";
 import type { InstanceLimits } from "./limits.ts";
@@ -16,7 +16,7 @@ const ATTRIBUTE_VALUE_LIMIT = 4_096;
 
 export interface AttributeParts {
   readonly node: string;
-  readonly view: ClusterView | undefined;
+  readonly view: ClusterReader | undefined;
   readonly grants: Grants;
   readonly limits: InstanceLimits;
   /** Sets an attribute of this node. Null deletes it. */

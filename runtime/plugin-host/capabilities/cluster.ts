@@ -1,7 +1,7 @@
 // `ctx.cluster`: a read-only view of the nodes and of the clone's instances.
 
 import { AgentError, type Cluster } from "../../../sdk/mod.ts";
-import type { ClusterView } from "../types.ts";
+import type { ClusterReader } from "../types.ts";
 import type { InstanceLimits } from "./limits.ts";
 
 /** Wraps a capability function, for example to revoke it when its call ends. */
@@ -10,13 +10,18 @@ export type Guard = <Arguments extends readonly unknown[], Result>(
 ) => (...args: Arguments) => Promise<Result>;
 
 /** Throws where there is no CIB, as in a transport. */
-export function viewOrRefuse(view: ClusterView | undefined): ClusterView {
+export function viewOrRefuse(view: ClusterReader | undefined): ClusterReader {
   if (view === undefined) throw new AgentError("unimplemented", "Cluster information is not available here.");
   return view;
 }
 
+export function ownAttribute(view: ClusterReader | undefined, node: string, name: string): string | undefined {
+  const value = view?.attribute(node, name);
+  return typeof value === "string" ? value : undefined;
+}
+
 export function grantedCluster(
-  view: ClusterView | undefined,
+  view: ClusterReader | undefined,
   resource: string,
   limits: InstanceLimits,
   guard: Guard,

@@ -28,7 +28,7 @@ import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { ClusterView, PluginHostOptions } from "../types.ts";
+import type { ClusterReader, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import type { TraceCall } from "./call-trace.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
@@ -101,7 +101,7 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   /** The resource, if the plugin is a resource agent. */
   readonly forResource?: string | undefined;
   /** Absent in a transport. */
-  readonly cluster?: ClusterView;
+  readonly cluster?: ClusterReader;
   /** Sets an attribute of this node. Null deletes it. */
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Null deletes the score. Both setters throw PluginError at the rate limit. */

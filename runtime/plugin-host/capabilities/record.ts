@@ -39,7 +39,7 @@ export function grantedRecord(
 /** A copy-on-write view of the store. */
 export function privateRecords({ cluster }: RecordStore): RecordStore {
   const written = new Map<string, string>();
-  const record = (resource: string): string | undefined => written.get(resource) ?? cluster?.record?.(resource);
+  const record = (resource: string) => written.get(resource) ?? cluster?.record?.(resource);
   return {
     cluster: {
       nodes: () => viewOrRefuse(cluster).nodes(),
@@ -48,7 +48,8 @@ export function privateRecords({ cluster }: RecordStore): RecordStore {
       record,
     },
     async replaceRecord(resource, expected, value) {
-      if (record(resource) !== expected) return false;
+      const stored = await cluster?.record?.(resource);
+      if ((written.get(resource) ?? stored) !== expected) return false;
       written.set(resource, value);
       return true;
     },

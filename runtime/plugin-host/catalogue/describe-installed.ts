@@ -2,6 +2,7 @@
 
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
+import { REMOTE_AGENT } from "../../model/cib/remote-nodes.ts";
 import { PLUG_PARAMETERS } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { fenceAgentRefusal } from "../classes/installed-fence-agents.ts";
@@ -29,12 +30,12 @@ export async function describeInstalled(reference: string, agents: OcfAgents): P
     const problem = { code: "not-installed", text: metadata };
     return [{ ...common, file: "", summary: "", verbs: [], parameters: [], timeouts: {}, problem }];
   }
-  const { path } = await agents.find(reference, { provider, type });
+  const file = reference === REMOTE_AGENT ? "" : (await agents.find(reference, { provider, type })).path;
   const verbs = [...new Set(metadata.actions.map(({ name }) => name))].filter((name) => !FOR_TOOLS.has(name));
   return [
     {
       ...common,
-      file: path,
+      file,
       summary: metadata.summary,
       verbs,
       parameters: metadata.parameters.map(describeParameter),

@@ -6,6 +6,7 @@ import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { parametersByNode } from "../../model/cib/node-attributes.ts";
+import { REMOTE_AGENT } from "../../model/cib/remote-nodes.ts";
 import { agentOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../model/clone-requirements.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -17,6 +18,7 @@ import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import { pacer } from "../../os/concurrency.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { OcfName } from "../classes/installed-ocf-agents.ts";
+import { REMOTE_METADATA } from "../classes/remote-agent.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterProblem } from "./agent-schema.ts";
 import { checkDeprecations } from "./deprecation-check.ts";
@@ -41,8 +43,6 @@ export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
 const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
 const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 
-const REMOTE = "ocf:pacemaker:remote";
-
 /** Elements that are parsed and planned with, but not implemented. */
 const UNSUPPORTED_ELEMENTS: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
   bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
@@ -51,10 +51,6 @@ const UNSUPPORTED_ELEMENTS: Readonly<Record<string, readonly [severity: Problem[
     'ACLs are not obeyed here. Put users into the group "systole" to let them read everything, or "systole-admin" to let them change everything (docs/access.md).',
   ],
 };
-
-const REMOTE_TEXT = "Remote nodes cannot be used here: nothing connects to them.";
-const GUEST_TEXT =
-  "Guest nodes cannot be used here: nothing connects to them. Without the meta attribute remote-node, this is an ordinary resource.";
 
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */
 export async function checkUse(
@@ -111,11 +107,7 @@ async function checkPrimitive(
   const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
   const agent = agentOf(resource);
   const owners = ownersOf(found, template, survey);
-  if (agent === REMOTE) {
-    problems.add("error", "not-done", found.place, REMOTE_TEXT);
-    return;
-  }
-  if (resource.meta.has("remote-node")) problems.add("error", "not-done", found.place, GUEST_TEXT);
+  if (agent === REMOTE_AGENT) return checkInstalled(found, owners, { agent, metadata: REMOTE_METADATA }, checking);
   const obstacle = needsPacemaker(whole.attributes, transport);
   if (obstacle !== undefined) {
     problems.add("warning", "agent-unsupported", place, obstacle);

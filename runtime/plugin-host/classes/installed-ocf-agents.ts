@@ -3,11 +3,13 @@
 import { basename, dirname, join } from "node:path";
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
+import { REMOTE_AGENT } from "../../model/cib/remote-nodes.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { fileCall, firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
+import { REMOTE_METADATA } from "./remote-agent.ts";
 
 /** Far longer than an agent needs to print its metadata. */
 const METADATA_TIMEOUT_MS = 10_000;
@@ -85,8 +87,11 @@ export class OcfAgents {
 
   /** Resolves to the metadata, or to the reason why the agent cannot run. */
   async lookup(name: OcfName): Promise<AgentMetadata | string> {
+    const reference = `ocf:${name.provider}:${name.type}`;
+    if (reference === REMOTE_AGENT) return REMOTE_METADATA;
+
     try {
-      const found = await this.find(`ocf:${name.provider}:${name.type}`, name);
+      const found = await this.find(reference, name);
       return (await this.metadata(found)) ?? EMPTY_METADATA;
     } catch (error) {
       if (isAgentError(error)) return error.message;

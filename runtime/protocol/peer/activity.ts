@@ -22,7 +22,12 @@ export const activitySchema = Type.Object(
     /** Descriptions and ages of operations and fences, oldest first. */
     inFlight: list(Type.Object({ what: Type.String(), sinceMs: Type.Number({ minimum: 0 }) }, closed)),
     /** The operations whose results it awaits. */
-    operations: list(Type.Object({ action: Type.String(), resource: Type.String(), node: nodeId }, closed)),
+    operations: list(
+      Type.Object(
+        { action: Type.String(), resource: Type.String(), node: Type.Union([nodeId, Type.String()]) },
+        closed,
+      ),
+    ),
   },
   closed,
 );

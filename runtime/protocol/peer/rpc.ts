@@ -12,13 +12,13 @@ import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { findingSchema } from "./health-check.ts";
-import { versionSchema } from "./kernel.ts";
+import { cibName, versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { ownObservationSchema, publicationSchema } from "./readiness.ts";
-import { revisionSchema, SECRETS_PER_RESPONSE, secretNameSchema, secretSchema } from "./secrets.ts";
+import { revisionSchema, SECRETS_PER_RESPONSE, secretSchema, storedNameSchema } from "./secrets.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
 import type { Immutable } from "./type-equality.ts";
@@ -42,9 +42,9 @@ interface MethodSpec {
 }
 
 const METHODS = {
-  /** Runs an operator action or a veto. */
+  /** Runs an operator action or a veto. With `remote`, which needs feature level 6, on a remote node that the peer owns. */
   agent: {
-    params: { question: agentRequestSchema },
+    params: { question: agentRequestSchema, remote: Type.Optional(cibName) },
     result: { outcome: peerRequestOutcomeSchema },
     timeoutMs: TRANSIT_MS,
   },
@@ -65,7 +65,7 @@ const METHODS = {
   /** Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its configuration has this version. Needs feature level 6. */
   holdings: {
     params: { version: versionSchema },
-    result: { current: Type.Array(secretNameSchema), outdated: Type.Array(secretNameSchema) },
+    result: { current: Type.Array(storedNameSchema), outdated: Type.Array(storedNameSchema) },
     timeoutMs: 10_000,
     isDiagnostic: true,
   },
@@ -117,6 +117,19 @@ const METHODS = {
     result: { outputs: outputsSchema },
     timeoutMs: 10_000,
     isDiagnostic: true,
+  },
+  /** Relays `output` to a remote node that the peer owns. The result is empty if that does not respond. Needs feature level 6. */
+  remoteOutput: {
+    params: { node: cibName, query: outputQuerySchema },
+    result: { outputs: Type.Optional(outputsSchema) },
+    timeoutMs: 10_000 + TRANSIT_MS,
+    isDiagnostic: true,
+  },
+  /** Relays `proof` to a remote node. The result is empty if the peer does not own it. Needs feature level 6. */
+  remoteProof: {
+    params: { node: cibName, trial: trialSchema },
+    result: { proof: Type.Optional(Type.Object({ good: Type.Boolean(), text }, closed)) },
+    timeoutMs: 45_000 + TRANSIT_MS,
   },
   /** Tells what the peer knows for the readiness assessment, with its latest power readings. Needs feature level 6. */
   observation: {

@@ -2,7 +2,12 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { MAX_SECRET_BYTES, REVISION_PATTERN, SECRET_NAME_PATTERN } from "../../model/records/cluster-secrets.ts";
+import {
+  MAX_SECRET_BYTES,
+  REVISION_PATTERN,
+  SECRET_NAME_PATTERN,
+  STORED_NAME_PATTERN,
+} from "../../model/records/cluster-secrets.ts";
 import { versionSchema } from "./kernel.ts";
 import type { Immutable } from "./type-equality.ts";
 
@@ -10,6 +15,7 @@ import type { Immutable } from "./type-equality.ts";
 export const SECRETS_PER_RESPONSE = 16;
 
 export const secretNameSchema = Type.String({ pattern: SECRET_NAME_PATTERN });
+export const storedNameSchema = Type.String({ pattern: STORED_NAME_PATTERN });
 export const revisionSchema = Type.String({ pattern: REVISION_PATTERN });
 /** A variable of the environment ends at a zero byte. */
 export const secretValueSchema = Type.String({ minLength: 1, maxLength: MAX_SECRET_BYTES, pattern: "^[^\\u0000]*$" });
@@ -17,7 +23,7 @@ export const secretValueSchema = Type.String({ minLength: 1, maxLength: MAX_SECR
 /** One value of a secret. It never changes. */
 export const secretSchema = Type.Object(
   {
-    name: secretNameSchema,
+    name: storedNameSchema,
     revision: revisionSchema,
     /** Only the change that directly follows this version of the configuration can make it the current revision. */
     base: versionSchema,

@@ -7,13 +7,8 @@ import { INFINITY } from "../../model/values/score.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { MAX_FENCE_HISTORY } from "../../services/fencer/records.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
-import type {
-  ClusterEvent,
-  OperationResult,
-  RequestOutcome,
-  ServiceMessage,
-  ServiceRequest,
-} from "../../services/messages.ts";
+import type { ClusterEvent, RequestOutcome, ServiceMessage, ServiceRequest } from "../../services/messages.ts";
+import type { OperationResult } from "../../services/operation.ts";
 import { rosterMessageSchema, rosterRequestSchema } from "../../services/roster/contract.ts";
 import { cibName, count, id, incarnation, nodeId, refusalCode, text, value } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
@@ -25,12 +20,12 @@ const MAX_UNDER_WAY = 1_000_000;
 const parameters = Type.Record(Type.String(), Type.String());
 const milliseconds = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
-const resourceSchema = Type.Object(
+export const resourceSchema = Type.Object(
   { id: cibName, class: cibName, provider: Type.Optional(cibName), type: cibName },
   closed,
 );
 
-const operationSchema = Type.Object(
+export const operationSchema = Type.Object(
   {
     transitionKey: id,
     operationKey: cibName,
@@ -48,7 +43,7 @@ const operationSchema = Type.Object(
 const operationResultSchema = Type.Object(
   {
     operation: operationSchema,
-    node: nodeId,
+    node: Type.Union([nodeId, cibName]),
     incarnation,
     callId: count,
     rc: Type.Integer({ minimum: -1, maximum: 255 }),
@@ -218,7 +213,7 @@ export const eventSchema = Type.Object(
   closed,
 );
 
-export const serviceMessageSchemas = [
+const orderSchemas = [
   Type.Object({ type: Type.Literal("operation"), operation: operationSchema }, closed),
   Type.Object(
     {
@@ -229,19 +224,51 @@ export const serviceMessageSchemas = [
     },
     closed,
   ),
-  Type.Object({ type: Type.Literal("operation-result"), result: operationResultSchema }, closed),
   Type.Object({ type: Type.Literal("operation-noted"), callId: count }, closed),
+  Type.Object(
+    { type: Type.Literal("history-clear"), resource: cibName, release: Type.Optional(Type.Literal(true)) },
+    closed,
+  ),
+] as const;
+
+const session = { remote: cibName, epoch: count };
+
+const remoteSchemas = [
+  Type.Object(
+    {
+      type: Type.Literal("remote-order"),
+      ...session,
+      order: Type.Union([...orderSchemas, Type.Object({ type: Type.Literal("release") }, closed)]),
+    },
+    closed,
+  ),
+  Type.Object(
+    {
+      type: Type.Literal("remote-attached"),
+      ...session,
+      incarnation: count,
+      version: Type.Optional(text),
+      recorded: Type.Array(resourceSchema),
+    },
+    closed,
+  ),
+  Type.Object({ type: Type.Literal("remote-superseded"), ...session, laterEpoch: count }, closed),
+  Type.Object({ type: Type.Literal("remote-rebooted"), ...session }, closed),
+  Type.Object({ type: Type.Literal("remote-answers"), ...session }, closed),
+] as const;
+
+export const serviceMessageSchemas = [
+  ...orderSchemas,
+  ...remoteSchemas,
+  Type.Object({ type: Type.Literal("operation-result"), result: operationResultSchema }, closed),
   Type.Object(
     {
       type: Type.Literal("operations-under-way"),
       viewNumber: count,
       operations: Type.Array(operationSchema, { maxItems: MAX_UNDER_WAY }),
       isContinued: Type.Optional(Type.Literal(true)),
+      session: Type.Optional(Type.Object(session, closed)),
     },
-    closed,
-  ),
-  Type.Object(
-    { type: Type.Literal("history-clear"), resource: cibName, release: Type.Optional(Type.Literal(true)) },
     closed,
   ),
   Type.Object({ type: Type.Literal("device-call"), call: deviceCallSchema }, closed),

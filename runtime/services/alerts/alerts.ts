@@ -18,10 +18,10 @@ import { isBookkeeping } from "../../model/records/resource-report.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attribute-changes.ts";
-import { Degradations } from "./degradations.ts";
+import { OwnedDegradations } from "./degradations.ts";
 import {
   type AlertEvent,
   attributeChanged,
@@ -39,6 +39,7 @@ import {
 } from "./events.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
+import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
@@ -80,7 +81,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #sender: string;
   /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
-  readonly #degradations = new Degradations();
+  readonly #degradations: OwnedDegradations;
+  readonly #remotes = new RemoteNodeAlerts();
   readonly #outages = new Outages();
   /** The last established quorum state. */
   #quorumState: QuorumState | undefined;
@@ -92,13 +94,15 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #isCoordinator = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
-  #lastCallId = 0;
+  /** Of this node, and of each remote node that it owns. */
+  readonly #lastResults = new Map<OperationResult["node"], Pick<OperationResult, "incarnation" | "callId">>();
   #sequence = 0;
   #epochOffsetMs = 0;
   #effects: AlertsEffect[] = [];
 
   constructor(config: AlertsConfig) {
     this.#config = config;
+    this.#degradations = new OwnedDegradations(config.self);
     this.#sender = this.#nodeOf(config.self).name;
   }
 
@@ -218,9 +222,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   #onResult(result: OperationResult, nowMs: number): void {
     // Repeated for a new coordinator.
-    if (result.callId <= this.#lastCallId) return;
-    this.#lastCallId = result.callId;
-    const event = operationEnded(result, this.#sender);
+    const { node, incarnation, callId } = result;
+    const last = this.#lastResults.get(node);
+    if (last?.incarnation === incarnation && callId <= last.callId) return;
+    this.#lastResults.set(node, { incarnation, callId });
+
+    const event = operationEnded(result, typeof node === "string" ? node : this.#sender);
     if (event !== undefined) this.#emit(event, nowMs);
   }
 
@@ -228,20 +235,25 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const before = this.#cib;
     this.#cib = cib;
     this.#configure(cib, nowMs);
+    for (const event of this.#remotes.changes(cib)) if (this.#isCoordinator) this.#emit(event, nowMs);
+
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
     if (before === undefined || !this.#isCoordinator || !(listening || this.#hasRules)) return;
-    // Only members: the alert for a lost node implies that its attributes are gone.
-    for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
-      for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
-        if (!isBookkeeping(name)) this.#emit(attributeChanged(this.#nodeOf(id), name, value), nowMs);
+    // Only nodes that are online: the alert for a lost node implies that its attributes are gone.
+    const members = [...this.#announced.keys()].sort((a, b) => a - b).map((id) => [`${id}`, this.#nodeOf(id)] as const);
+    const remotes = this.#remotes.connected.map((name) => [name, { id: REMOTE_NODE_ID, name }] as const);
+    for (const [id, node] of [...members, ...remotes]) {
+      for (const { name, value } of attributeChanges(before, cib, id, this.#momentAt(nowMs))) {
+        if (!isBookkeeping(name)) this.#emit(attributeChanged(node, name, value), nowMs);
       }
     }
   }
 
   #announceHealth(nowMs: number): void {
     if (this.#cib === undefined) return;
-    for (const change of this.#degradations.changes(this.#cib, `${this.#config.self}`, this.#momentAt(nowMs), nowMs)) {
-      const alert = healthChanged(change, this.#sender);
+    for (const change of this.#degradations.changes(this.#cib, this.#momentAt(nowMs), nowMs)) {
+      const node = change.remote ?? this.#sender;
+      const alert = healthChanged(change, node);
       const [code, severity] =
         change.degraded === undefined ? (["recovered", "info"] as const) : (["degraded", "warning"] as const);
       const event = {
@@ -249,7 +261,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         code,
         text: alert.text,
         severity,
-        node: this.#sender,
+        node,
         resource: change.resource,
       };
       this.#effects.push({ type: "event", event });

@@ -1,7 +1,8 @@
-// Detects local instances entering and leaving the degraded state, from their monitors' reports.
+// Detects the instances of a node entering and leaving the degraded state, from their monitors' reports.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
@@ -11,6 +12,7 @@ import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.t
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
 import { nodeState } from "../attributes/edits.ts";
+import { OWNER, remoteStates } from "../remote/node-state.ts";
 
 /**
  * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the operation. So an
@@ -63,6 +65,37 @@ export class Degradations {
         changes.push({ resource, promoted: activity.role === "Promoted", intervalMs: intervalOf(history), degraded });
     }
     return changes;
+  }
+}
+
+/** For a member, and for the remote nodes whose connections it owns. */
+export class OwnedDegradations {
+  readonly #self: NodeId;
+  /** By node id. */
+  #nodes = new Map<string, Degradations>();
+  #cib: Element | undefined;
+
+  constructor(self: NodeId) {
+    this.#self = self;
+  }
+
+  deadlineMs(): number | undefined {
+    let first: number | undefined;
+    for (const node of this.#nodes.values()) first = earliest(first, node.deadlineMs());
+    return first;
+  }
+
+  changes(cib: Element, moment: Moment, nowMs: number): (HealthChange & { readonly remote?: string })[] {
+    if (cib === this.#cib && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];
+    this.#cib = cib;
+
+    const self = `${this.#self}`;
+    const owned = remoteStates(cib).filter(({ attributes }) => attributes[OWNER]?.startsWith(`${self}.`));
+    const ids = [self, ...owned.flatMap(({ attributes }) => attributes["id"] ?? [])];
+    this.#nodes = new Map(ids.map((id) => [id, this.#nodes.get(id) ?? new Degradations()]));
+    return [...this.#nodes].flatMap(([id, node]) =>
+      node.changes(cib, id, moment, nowMs).map((change) => (id === self ? change : { ...change, remote: id })),
+    );
   }
 }
 

@@ -10,7 +10,7 @@ import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
 import type { HealthChange } from "./degradations.ts";
 import type { Outage } from "./outages.ts";
 

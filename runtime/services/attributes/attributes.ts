@@ -11,9 +11,11 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { Report } from "../controller/planning/background-plan.ts";
 import type { RequestOutcome, ServiceMessage } from "../messages.ts";
+import type { NodeKey } from "../operation.ts";
 import { attributeEdit, incremented, nodeState, transientAttribute } from "./edits.ts";
 import { HeldReports } from "./held-reports.ts";
 import type { AttributeRequest } from "./requests.ts";
@@ -35,8 +37,8 @@ type SentUpdate = Update & { readonly from: NodeId; readonly receipt?: number };
 
 export type AttributesInput =
   | Tick
-  /** Sets an attribute of this node; null removes it. */
-  | (Omit<Write, "node"> & { readonly type: "own" })
+  /** Sets an attribute of this node, or of a remote node that it owns; null removes it. */
+  | (Omit<Write, "node"> & { readonly type: "own"; readonly remote?: string })
   /** Ends the dampening of the updates that this node holds. */
   | { readonly type: "flush" }
   /** A member's report to the controller, which must not overtake that member's updates. */
@@ -106,9 +108,11 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     switch (input.type) {
       case "tick":
         break;
-      case "own":
-        this.#held.add(this.#config.self, this.#updateOf(this.#config.self, { ...input, node: this.#ownName }));
+      case "own": {
+        const key = input.remote ?? this.#config.self;
+        this.#held.add(key, this.#updateOf(key, { ...input, node: input.remote ?? this.#ownName }));
         break;
+      }
       case "flush":
         this.#held.flush();
         break;
@@ -181,7 +185,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     else this.#held.committed(cib);
   }
 
-  #updateOf(nodeId: NodeId, { node, name, value, dampeningMs, increment }: Write): Update {
+  #updateOf(nodeId: NodeKey, { node, name, value, dampeningMs, increment }: Write): Update {
     if (increment === undefined) return { node, name, value, dampeningMs };
 
     const held = this.#held.value(node, name);
@@ -289,8 +293,9 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     this.#effects.push({ type: "send", to, message });
   }
 
-  #idOf(node: string): NodeId | undefined {
-    return this.#config.nodes.find(({ name }) => name === node)?.id;
+  #idOf(node: string): NodeKey | undefined {
+    const member = this.#config.nodes.find(({ name }) => name === node);
+    return member?.id ?? (this.#cib !== undefined && remoteNodes(this.#cib).has(node) ? node : undefined);
   }
 
   get #ownName(): string {

@@ -8,6 +8,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { RequestOutcome, ServiceMessage } from "../messages.ts";
+import type { NodeKey } from "../operation.ts";
 import { transientAttribute } from "./edits.ts";
 
 export const MAX_HELD_UPDATES = 4096;
@@ -39,7 +40,7 @@ export interface Coordinator {
 
 interface HeldUpdate {
   readonly update: Update;
-  readonly nodeId: NodeId;
+  readonly nodeId: NodeKey;
   readonly followsAnother: boolean;
   /** The receipts that were asked for in this view. */
   receipt: number | undefined;
@@ -66,7 +67,7 @@ export class HeldUpdates {
   }
 
   /** Returns false if too many are held. */
-  add(nodeId: NodeId, update: Update, waiter?: Waiter): boolean {
+  add(nodeId: NodeKey, update: Update, waiter?: Waiter): boolean {
     const key = keyOf(update.node, update.name);
     const earlier = this.#held.get(key);
     const waiters = earlier?.waiters ?? [];
@@ -102,8 +103,9 @@ export class HeldUpdates {
       held.receipt = undefined;
       for (const one of held.waiters) one.receipt = undefined;
 
-      // The requester turns to the new coordinator itself.
-      const isHandedOver = held.nodeId !== this.#self && coordinator !== undefined && coordinator.id !== this.#self;
+      // The requester turns to the new coordinator itself. The agents of a remote node have only this one.
+      const isOwn = held.nodeId === this.#self || (typeof held.nodeId === "string" && held.waiters.length === 0);
+      const isHandedOver = !isOwn && coordinator !== undefined && coordinator.id !== this.#self;
       if (isHandedOver) this.#held.delete(key);
       else this.#transmit(held);
     }

@@ -125,7 +125,7 @@ export class MemberWitness {
 }
 
 /** Of the monitors on a node. 0 without any. */
-function shortestIntervalMs(cib: Element, id: NodeId): number {
+export function shortestIntervalMs(cib: Element, id: NodeId | string): number {
   const entries = historiesOf(nodeState(cib, `${id}`)).flatMap(({ children }) => children);
   const intervals = entries.map(({ attributes }) => Number(attributes["interval"])).filter((ms) => ms > 0);
   return intervals.length === 0 ? 0 : intervals.reduce((one, other) => Math.min(one, other));

@@ -5,7 +5,7 @@ import type { PluginOutcome } from "../calls.ts";
 import { formatResult } from "../controller/messages.ts";
 import { isFailure } from "../executor/history.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../executor/ocf.ts";
-import type { OperationResult } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
 
 export interface Sighting {
   readonly resource: string;

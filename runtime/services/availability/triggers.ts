@@ -36,8 +36,10 @@ export class Triggers {
     this.#cib = cib;
     if (before === undefined || before === cib) return;
 
+    const earlier = new Map(nodeStates(before).map((state) => [state.attributes["id"], state]));
     for (const state of nodeStates(cib)) {
-      const trigger = attributeTrigger(before, cib, state);
+      const was = earlier.get(state.attributes["id"]);
+      const trigger = returnTrigger(was, state) ?? attributeTrigger(before, cib, was, state);
       if (trigger !== undefined) this.set({ ...trigger, epochMs });
     }
     const isSame = childNamed(before, "configuration") === childNamed(cib, "configuration");
@@ -61,9 +63,19 @@ function nodeStates(cib: Element | undefined): readonly Element[] {
   return childrenNamed(childNamed(cib, "status"), "node_state");
 }
 
-function attributeTrigger(before: Element, cib: Element, state: Element): Omit<Trigger, "epochMs"> | undefined {
+/** The view tells when a member returns. */
+function returnTrigger(earlier: Element | undefined, { attributes }: Element): Omit<Trigger, "epochMs"> | undefined {
+  const isBack = attributes["in_ccm"] === "true" && earlier?.attributes["in_ccm"] !== "true";
+  return isBack && attributes["remote_node"] === "true" ? { isPlanned: true, text: "the return of a node" } : undefined;
+}
+
+function attributeTrigger(
+  before: Element,
+  cib: Element,
+  earlier: Element | undefined,
+  state: Element,
+): Omit<Trigger, "epochMs"> | undefined {
   const { id = "", uname, in_ccm: isMember } = state.attributes;
-  const earlier = nodeStates(before).find(({ attributes }) => attributes["id"] === id);
   const isSame = childNamed(earlier, "transient_attributes") === childNamed(state, "transient_attributes");
   if (isSame || isMember !== "true") return undefined;
 

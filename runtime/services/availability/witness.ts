@@ -1,7 +1,7 @@
 // Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes nothing.
 //
-// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members of earlier releases, and for the
-// configuration.
+// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members of earlier releases, for remote
+// nodes, and for the configuration.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -12,6 +12,7 @@ import type { Replayed } from "../../model/availability/replay.ts";
 import { isWanted } from "../../model/availability/wanted.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
+import { REMOTE_AGENT, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { followersOfClone } from "../../model/dependencies.ts";
 import { historiesOf } from "../../model/history/entries.ts";
@@ -21,8 +22,10 @@ import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { ClusterEvent, OperationResult } from "../messages.ts";
+import type { ClusterEvent } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
 import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
+import { connectionMarks, guestOf, RemoteHistories, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
 import { Triggers } from "./triggers.ts";
 
@@ -62,6 +65,7 @@ export class Witness {
   readonly #config: WitnessConfig;
   readonly #members: MemberWitness;
   readonly #triggers = new Triggers();
+  readonly #remotes = new RemoteHistories();
   readonly #instances = new Map<string, Instance>();
   /** Why resources on this node do not serve, by their base id. */
   readonly #blocked = new Map<string, string>();
@@ -97,13 +101,23 @@ export class Witness {
     const ofMembers = isNew ? this.#members.standingChanged(standing, cib, epochMs) : [];
     if (ofMembers.some(({ kind }) => kind === "joined"))
       this.#triggers.set({ epochMs, isPlanned: true, text: "the return of a node" });
-    return [...ofMembers, ...this.#members.fencesChanged(fencingHistory), ...this.#olderMembers(epochMs)];
+    const ofFences = this.#members.fencesChanged(fencingHistory);
+    return [...this.#withGuests(ofMembers), ...ofFences, ...this.#olderMembers(epochMs), ...this.#remoteNodes(epochMs)];
   }
 
   /** Of this node. A result that is sent again counts once. */
   result(result: OperationResult): Mark[] {
     if (result.callId <= this.#lastCallId) return [];
     this.#lastCallId = result.callId;
+
+    const { class: agentClass, provider, type } = result.operation.resource;
+    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT) {
+      const { cib, standing } = this.#state;
+      return this.#withGuests(
+        connectionMarks(result, { name: this.#config.name, cib, isQuorate: standing?.quorate === true }),
+      );
+    }
+
     const sighting = sightingOf(result, this.#config.name);
     if (sighting === undefined) return [];
     return this.#see(sighting, this.#instance(sighting, this.#initial)).flatMap((mark) => this.#withAddresses(mark));
@@ -181,23 +195,49 @@ export class Witness {
     const spokenFor = this.#olderIds().map((id) => ({ id, node: this.#config.nameOf(id) }));
     if (spokenFor.length === 0) return [];
     // What a node ran is forgotten when it is lost.
-    for (const [key, { node }] of this.#instances)
-      if (node !== this.#config.name && !spokenFor.some((one) => one.node === node)) this.#instances.delete(key);
+    const { cib } = this.#state;
+    this.#forget((node) => !remoteNodes(cib).has(node) && !spokenFor.some((one) => one.node === node));
 
     return spokenFor.flatMap(({ id, node }) => {
-      const unread = historiesOf(nodeState(this.#state.cib, `${id}`)).filter((history) => !this.#read.has(history));
-      const sightings = unread.flatMap((history) => recordedSighting(history, node, epochMs) ?? []);
+      const unread = historiesOf(nodeState(cib, `${id}`)).filter((history) => !this.#read.has(history));
       for (const history of unread) this.#read.add(history);
-      return sightings.flatMap((sighting) => {
-        const known = this.#instances.get(instanceKey(sighting.resource, node));
-        const instance = known ?? this.#instance(sighting, this.#config.replayed().outages);
-        instance.goodEpochMs = sighting.startEpochMs;
-        // A failure stays in the history, so it is only news if the instance has served or tried to.
-        const isOld =
-          sighting.failure !== undefined && !instance.serves && (!known || sighting.operation === "monitor");
-        return isOld ? [] : this.#see(sighting, instance);
-      });
+      return this.#readHistories(unread, node, epochMs);
     });
+  }
+
+  #remoteNodes(epochMs: number): Mark[] {
+    const { cib } = this.#state;
+    if (!this.#isSpeaker) {
+      if (this.#remotes.reset()) this.#forget((node) => remoteNodes(cib).has(node));
+      return [];
+    }
+
+    return this.#remotes.read(cib, epochMs).flatMap(({ node, unread, marks }) => {
+      if (unread === undefined) this.#forget((other) => other === node);
+      return [...marks, ...this.#readHistories(unread ?? [], node, epochMs)];
+    });
+  }
+
+  /** Of other nodes. */
+  #forget(isMeant: (node: string) => boolean): void {
+    for (const [key, { node }] of this.#instances)
+      if (node !== this.#config.name && isMeant(node)) this.#instances.delete(key);
+  }
+
+  #readHistories(histories: readonly Element[], node: string, epochMs: number): Mark[] {
+    const sightings = histories.flatMap((history) => recordedSighting(history, node, epochMs) ?? []);
+    return sightings.flatMap((sighting) => {
+      const known = this.#instances.get(instanceKey(sighting.resource, node));
+      const instance = known ?? this.#instance(sighting, this.#config.replayed().outages);
+      instance.goodEpochMs = sighting.startEpochMs;
+      // A failure stays in the history, so it is only news if the instance has served or tried to.
+      const isOld = sighting.failure !== undefined && !instance.serves && (!known || sighting.operation === "monitor");
+      return isOld ? [] : this.#see(sighting, instance);
+    });
+  }
+
+  #withGuests(marks: readonly Mark[]): Mark[] {
+    return marks.flatMap((mark) => (mark.kind === "lost" ? withLostGuests(mark, this.#state.cib) : mark));
   }
 
   #instance({ resource, node }: Sighting, record: Replayed["outages"]): Instance {
@@ -219,7 +259,7 @@ export class Witness {
       const earliestEpochMs =
         operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
       const mark = this.#down(instance, epochMs, { cause: "failed", operation, text: failure, earliestEpochMs });
-      return [isDevice ? { ...mark, isDevice } : mark];
+      return [{ ...mark, ...given({ isDevice: isDevice || undefined, guest: guestOf(this.#state.cib, resource) }) }];
     }
     if (!instance.hasRole)
       return instance.serves ? [this.#down(instance, epochMs, this.#causeOf(sighting, instance))] : [];

@@ -9,10 +9,9 @@ import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
-import type { ControllerContext } from "./effects.ts";
+import { type ControllerContext, type ExecutorNode, executorNodes } from "./effects.ts";
 import { isConfigured } from "./maintenance/kept-services.ts";
 import { activeResources, historyOf } from "./status/history.ts";
-import type { ConfiguredNode } from "./status/node-states.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
 import { keepLockEdits } from "./status/shutdown-locks.ts";
 
@@ -31,7 +30,7 @@ export function cleanUp(
   respond: (outcome: RequestOutcome) => void,
 ): void {
   const { writer, config } = context;
-  const nodes = config.nodes.filter((node) => request.node === undefined || node.name === request.node);
+  const nodes = executorNodes(context).filter((node) => request.node === undefined || node.name === request.node);
   if (nodes.length === 0) {
     const names = config.nodes.map((node) => node.name).join(", ");
     const reason = `There is no node ${request.node ?? ""} in this cluster. Use one of ${names}.`;
@@ -62,7 +61,7 @@ interface NodeCleanup {
 
 /** A start record takes the place of a running service's history, so that a probe follows even if probes are disabled or the service was deleted. */
 function cleanUpNode(
-  node: ConfiguredNode,
+  node: ExecutorNode,
   wanted: ReadonlySet<string> | undefined,
   { node: named, operation, release }: Cleanup,
   context: ControllerContext,
@@ -79,7 +78,7 @@ function cleanUpNode(
     (resource) => isWanted(resource) && !staying.has(resource),
   );
   for (const resource of isAway ? [] : forgotten)
-    context.emit({ type: "send", to: node.id, message: { type: "history-clear", resource, ...given({ release }) } });
+    context.send(node.id, { type: "history-clear", resource, ...given({ release }) });
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
   // A released service that is still configured would otherwise count as stopped where probes are disabled.
   const isProbed = (resource: string) => !isAway && (!release || isConfigured(cib, resource));

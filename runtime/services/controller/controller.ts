@@ -17,7 +17,8 @@ import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
-import type { ClusterEvent, Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
 import {
@@ -27,24 +28,20 @@ import {
   nodeName,
   nodeNamed,
 } from "./effects.ts";
-import {
-  cutOffBefore,
-  formatRebootNeeded,
-  hasStaleBoot,
-  hasUncommittedMark,
-  lastBootEdits,
-} from "./fencing/cut-off.ts";
+import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits } from "./fencing/cut-off.ts";
 import { Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
-import { formatChangedPath, formatLeft } from "./messages.ts";
+import { formatChangedPath } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
-import { activeResources } from "./status/history.ts";
+import { sendOrder, sessionEpoch } from "./remote/owners.ts";
+import { recordReport } from "./remote/sessions.ts";
+import { nodeStateEvent } from "./status/node-state-events.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { RecoveryLog } from "./status/recovery-log.ts";
 import { abandonedLockEdits } from "./status/shutdown-locks.ts";
@@ -169,6 +166,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         break;
       case "operation-result":
       case "operations-under-way":
+      case "remote-attached":
+      case "remote-superseded":
+      case "remote-rebooted":
+      case "remote-answers":
         this.#planning.report(input);
         break;
       case "result-held":
@@ -232,10 +233,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       emit: (effect) => this.#effects.push(effect),
       report: (event) => this.#report(event),
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
-      incarnationOf: (id) => this.#incarnationOf(id),
+      incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#incarnationOf(id)),
+      send: (to, order) => sendOrder(to, order, context),
       featureLevelOf: (id) => quorumState.view.members.find((member) => member.id === id)?.featureLevel ?? 0,
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => this.#recovery.result(result, isFault, before, context),
+      onLoss: (node, before) => this.#recovery.nodeLost(node, before, context),
     };
     return context;
   }
@@ -246,8 +249,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         ...context,
         replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
-    else if (report.viewNumber === this.#quorumState?.view.id.number)
-      this.#engine.syncOperations(report.node, report.operations, context);
+    else if (report.type !== "operations-under-way") recordReport(report, report.from, context);
+    else if (report.viewNumber === this.#quorumState?.view.id.number) this.#engine.syncOperations(report, context);
   }
 
   #report(event: Omit<ClusterEvent, "epochMs"> & EventCoding): void {
@@ -452,31 +455,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const before = context.writer.working;
       context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
-      if (became !== undefined) this.#reportNodeState(node.name, node.id, became, quorumState, context);
+      if (became !== undefined)
+        context.report(
+          nodeStateEvent(node, became, quorumState.view, context.writer.working, this.#options.fencingEnabled),
+        );
       if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
         this.#recovery.nodeLost(node, before, context);
     }
-  }
-
-  #reportNodeState(
-    name: string,
-    id: NodeId,
-    became: "online" | "restarted" | "unclean" | "down",
-    quorumState: QuorumState,
-    context: ControllerContext,
-  ): void {
-    const cause = quorumState.view.departures.find((departure) => departure.id === id)?.cause;
-    const next = this.#options.fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
-    const texts = {
-      online: `${name} is a member of the cluster`,
-      restarted: `${name} has restarted; its resources are checked again`,
-      unclean:
-        formatRebootNeeded(context.writer.working, id, name) ??
-        `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, ${next}`,
-      down: formatLeft(name, activeResources(context.writer.working, `${id}`)),
-    };
-    const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
-    context.report({ kind: "view", code: `node-${became}`, text: texts[became], severity, node: name });
   }
 
   /** End of the wait for unseen nodes. It counts from this node's start, not from its takeover, or each change of coordinator would delay recovery. */

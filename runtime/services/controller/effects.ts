@@ -12,7 +12,6 @@ import type { FenceOrder, FenceRecord } from "../fencer/types.ts";
 import type {
   ClusterEvent,
   DisturbingPlan,
-  OperationResult,
   OwnEvent,
   Plan,
   PlanRequest,
@@ -20,6 +19,8 @@ import type {
   ServiceMessage,
 } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import type { ExecutorOrder, NodeKey, OperationResult } from "../operation.ts";
+import { remoteState, remoteStates } from "../remote/node-state.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
@@ -81,13 +82,23 @@ export interface ControllerContext {
   report(event: UntimedEvent): void;
   /** For an event whose code contains the name of an operation, which the configuration chooses. */
   reportOperation(event: Omit<ClusterEvent, "epochMs" | "kind">): void;
-  /** Undefined unless the node is a member that may run resources. */
-  incarnationOf(id: NodeId): Incarnation | undefined;
+  /** Undefined unless the node is a member that may run resources, or a connected remote node: then it is the epoch of its owner. */
+  incarnationOf(id: NodeKey): Incarnation | undefined;
+  /** To the node's executor. That of a remote node runs on its owner. */
+  send(to: NodeKey, order: ExecutorOrder): void;
   /** 0 unless the node is a member. */
   featureLevelOf(id: NodeId): number;
   replan(reason: string): void;
   /** A result has been written. `before`: the CIB without it. */
   onResult(result: OperationResult, isFault: boolean, before: Element): void;
+  /** The node was lost or fenced. `before`: the CIB that still has its history. */
+  onLoss(node: ExecutorNode, before: Element): void;
+}
+
+/** A member or a remote node. */
+export interface ExecutorNode {
+  readonly id: NodeKey;
+  readonly name: string;
 }
 
 /** Looks up a configured node by name or id. */
@@ -95,7 +106,23 @@ export function nodeNamed(config: ControllerConfig, name: string | undefined): C
   return config.nodes.find((node) => node.name === name || `${node.id}` === name);
 }
 
-export function nodeName(config: ControllerConfig, id: NodeId): string {
+/** Like `nodeNamed`, including the remote nodes of the status. */
+export function executorNamed(
+  { config, writer }: ControllerContext,
+  name: string | undefined,
+): ExecutorNode | undefined {
+  const member = nodeNamed(config, name);
+  if (member !== undefined || name === undefined) return member;
+  return remoteState(writer.working, name) && { id: name, name };
+}
+
+export function executorNodes({ config, writer }: ControllerContext): ExecutorNode[] {
+  const remotes = remoteStates(writer.working).map(({ attributes: { id = "" } }) => ({ id, name: id }));
+  return [...config.nodes, ...remotes];
+}
+
+export function nodeName(config: ControllerConfig, id: NodeKey): string {
+  if (typeof id === "string") return id;
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 

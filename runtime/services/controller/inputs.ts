@@ -5,7 +5,9 @@ import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
+import type { RemoteReport } from "../remote/messages.ts";
 
 export type ControllerInput =
   | Tick
@@ -17,6 +19,8 @@ export type ControllerInput =
   | { readonly type: "result-held"; readonly result: OperationResult }
   /** A member's report for the operation sync of a new view. */
   | (ServiceMessage & { readonly type: "operations-under-way" } & { readonly node: NodeId })
+  /** `from` is the member that has sent it. */
+  | (RemoteReport & { readonly from: NodeId })
   /** `life`: the last incarnation that the fence ended, as far as the fencer knows. */
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean; readonly life?: Incarnation }
   /** The lost target has returned, and was not fenced. */

@@ -4,7 +4,7 @@ import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { OCF_OK, withoutDegradation } from "../executor/ocf.ts";
 import { isSurvivedReload } from "../executor/run.ts";
-import type { OperationResult } from "../messages.ts";
+import type { OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
 import { isProbe } from "./transition/operations.ts";
 

@@ -2,18 +2,20 @@
 
 import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
-import type { Diagnosis, Operation, OperationResult, Recheck } from "../messages.ts";
+import type { Diagnosis, NodeKey, Operation, OperationResult, Recheck } from "../operation.ts";
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
 
 export interface ExecutorConfig extends BugInjection {
-  readonly self: NodeId;
+  readonly self: NodeKey;
   readonly name: string;
   readonly incarnation: Incarnation;
   readonly digest: OperationDigest;
   readonly nextCallId: () => number;
+  /** The ids of the results start above this. Default: 0. */
+  readonly lastResultId?: number;
   /** The start records that earlier incarnations have left. */
   readonly recorded?: readonly ResourceIdentity[] | undefined;
   /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
@@ -32,6 +34,8 @@ export type ExecutorInput =
   | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
   | { readonly type: "operation-noted"; readonly callId: number }
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
+  /** The executor is about to be discarded, so its requests are refused. */
+  | { readonly type: "end-requests"; readonly reason: string }
   | Recheck
   | Diagnosis
   | PluginOutcome<ExecutedKind>

@@ -4,26 +4,19 @@
 // reports its first result and each change.
 
 import { assert } from "../../kernel/assert.ts";
-import { type Element, element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import type { Operation, OperationResult } from "../messages.ts";
-import { identityIn, recordElement } from "../start-records/reported.ts";
+import type { Operation, OperationResult } from "../operation.ts";
+import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
-import {
-  endsRecurring,
-  expectedRc,
-  forgetOperation,
-  isRecorded,
-  recordPending,
-  recordResult,
-  withNotes,
-} from "./history.ts";
+import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, withNotes } from "./history.ts";
+import { lrmOf } from "./lrm.ts";
 import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
@@ -66,7 +59,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** The resources that may be running, but have no history. */
   readonly #unobserved: Map<string, ResourceIdentity>;
   #allowed: boolean | undefined = true;
-  #resultCount = 0;
+  #resultCount: number;
   #epochOffsetMs = 0;
   #effects: ExecutorEffect[] = [];
   readonly #timetable: Timetable;
@@ -74,6 +67,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
+    this.#resultCount = config.lastResultId ?? 0;
     this.#unobserved = new Map(config.recorded?.map((resource) => [resource.id, resource]));
     this.#timetable = new Timetable(config.gatherMonitors === true);
     this.#requests = new Requests({
@@ -119,6 +113,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       case "agent-request":
         this.#requests.add(input.request, nowMs);
         break;
+      case "end-requests":
+        this.#requests.refuseAll(input.reason);
+        break;
       case "recheck":
         this.#timetable.request(this.#resources.get(input.resource), input, nowMs);
         break;
@@ -146,32 +143,19 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#calls.has(callId);
   }
 
+  /** The operation that a call belongs to, unless it is an operator's request. */
+  operationOf(callId: number): Operation | undefined {
+    const running = this.#calls.get(callId)?.running;
+    return running?.callId === callId ? running.run.operation : undefined;
+  }
+
   #pendingOperations(): readonly Operation[] {
     return isBugInjected(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
   }
 
   /** This node's <lrm> element, including pending operations. */
   get lrm(): Element {
-    const resources: Element[] = [];
-    for (const managed of [...this.#resources.values()].sort((a, b) => compareText(a.id, b.id))) {
-      const history = this.#historyWithPending(managed);
-      if (history !== undefined) resources.push(history);
-    }
-    const records = [...this.#unobserved.values()].sort((a, b) => compareText(a.id, b.id)).map(recordElement);
-    return element("lrm", { id: `${this.#config.self}` }, [element("lrm_resources", {}, resources), ...records]);
-  }
-
-  #historyWithPending(managed: ResourceState): Element | undefined {
-    const { self: node, incarnation, name, digest } = this.#config;
-    let { history } = managed;
-    const { running } = managed;
-    const pending = managed.queue.map(({ operation, arrivedMs }) => ({ operation, sinceMs: arrivedMs }));
-    if (running !== undefined) pending.unshift({ operation: running.run.operation, sinceMs: running.run.startedMs });
-    for (const { operation, sinceMs } of pending) {
-      const startedEpochMs = Math.max(0, sinceMs + this.#epochOffsetMs);
-      history = recordPending(history, { operation, node, incarnation, startedEpochMs }, name, digest);
-    }
-    return history;
+    return lrmOf(this.#resources.values(), this.#unobserved.values(), this.#config, this.#epochOffsetMs);
   }
 
   /** The resources that may be running here, sorted. */

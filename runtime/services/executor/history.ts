@@ -8,7 +8,7 @@ import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../model/history/entries.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import type { ParameterNotes } from "../calls.ts";
-import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
+import type { Operation, OperationResult, OperationStatus } from "../operation.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
 import { isSurvivedReload } from "./run.ts";
 

@@ -1,7 +1,7 @@
 // Maps actions to agent verbs, and outcomes to the exit codes of the OCF Resource Agent API 1.1.
 
 import type { AgentErrorCode, AgentOutcome, AgentVerb, ResourceIdentity } from "../calls.ts";
-import type { OperationStatus } from "../messages.ts";
+import type { OperationStatus } from "../operation.ts";
 
 export const OCF_OK = 0;
 export const OCF_GENERIC_ERROR = 1;

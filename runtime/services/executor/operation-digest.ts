@@ -1,6 +1,6 @@
 // The parameter digest (op-digest) by which the scheduler detects configuration changes.
 
-import type { Operation } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import { digestText, filterForDigest } from "../scheduler/digest-text.ts";
 
 /** Cached, because each operation's digest is needed several times. */

@@ -1,7 +1,7 @@
 // Combines an operation with the agent and parameters that its service was started with.
 
 import type { Outdated } from "../calls.ts";
-import type { Operation } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 
 type Parameters = Operation["parameters"];
 

@@ -7,7 +7,8 @@ import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
-import type { AgentRequest, Operation, RequestOutcome } from "../messages.ts";
+import type { AgentRequest, RequestOutcome } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import { ABORT_GRACE_MS, isIdle, type ResourceState } from "./resource-state.ts";
 
 export const MAX_REQUESTS = 64;
@@ -64,6 +65,10 @@ export class Requests {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
     if (pending !== undefined) this.#respond(pending, responseOf(outcome));
     return pending?.request.verb;
+  }
+
+  refuseAll(reason: string): void {
+    for (const pending of this.#pending) this.#refuse(pending, "interrupted", reason);
   }
 
   /** `isPrimary` is undefined while a view forms. */

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { ParameterNotes } from "../calls.ts";
-import type { Operation } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import type { ExitStatus } from "./ocf.ts";
 import type { Next, Observation, OperationRun } from "./run.ts";
 

@@ -1,7 +1,7 @@
 // Rules for an operation's preconditions, and for the resource state that its result implies.
 
 import type { AgentOutcome, AgentVerb, DeviceOutcome } from "../calls.ts";
-import type { Operation } from "../messages.ts";
+import type { Operation } from "../operation.ts";
 import {
   type ExitStatus,
   OCF_FAILED_PROMOTED,

@@ -15,7 +15,7 @@
 import { backoff } from "../../kernel/backoff.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
-import type { Operation, OperationResult } from "../messages.ts";
+import type { Operation, OperationResult } from "../operation.ts";
 import {
   type ExitStatus,
   exitStatusOf,

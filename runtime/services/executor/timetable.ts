@@ -1,7 +1,7 @@
 // Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
 // time start together, and stay aligned from then on.
 
-import type { Recheck } from "../messages.ts";
+import type { Recheck } from "../operation.ts";
 import { isNative } from "./ocf.ts";
 import type { Recurring, ResourceState } from "./resource-state.ts";
 

@@ -25,7 +25,7 @@ export function areStorageDevices(cib: Element, ids: string | undefined): boolea
 }
 
 /** False for a storage device and a node that is not unfenced yet. */
-export function mustReadOn(cib: Element, device: string, node: NodeId): boolean {
+export function mustReadOn(cib: Element, device: string, node: NodeId | string): boolean {
   return !areStorageDevices(cib, device) || transientAttribute(cib, `${node}`, "#node-unfenced") !== undefined;
 }
 

@@ -6,6 +6,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import {
   caseTwinOf,
   collide,
@@ -19,6 +20,7 @@ import {
   votesOf,
 } from "../../model/node-list.ts";
 import { linksIn, outdatedEntries, type Roster } from "../../model/records/roster.ts";
+import { sameText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
@@ -65,6 +67,9 @@ export function addNode(
   const moved = roster.nodes.map((one) => ({ ...one, links: linksIn(roster.pendingLinks, one.id) ?? one.links }));
   const other = [...roster.nodes, ...moved].find((one) => collide(one, added));
   if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
+  const remote = [...remoteNodes(facts.cib).values()].find(({ name }) => sameText(name, node.name));
+  if (remote !== undefined)
+    return { refused: `There is a ${remote.kind} node ${remote.name} already. Give the member another name.` };
   const twin = caseTwinOf([...roster.nodes, ...listedNames(facts.cib)], added);
   if (twin !== undefined)
     return { refused: `There is a node ${twin.name} already, and names must differ in more than case.` };

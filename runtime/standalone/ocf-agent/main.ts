@@ -14,7 +14,7 @@ import type { InstanceDeps } from "../../plugin-host/in-process.ts";
 import { Lifetime, openLimits } from "../../plugin-host/in-process.ts";
 import { readParameters } from "../../plugin-host/manifests.ts";
 import { OCF_OK, verbOf } from "../../services/executor/ocf.ts";
-import type { Operation } from "../../services/messages.ts";
+import type { Operation } from "../../services/operation.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
 import { clusterOfPacemaker } from "./cluster.ts";
 import { metadataText } from "./metadata.ts";

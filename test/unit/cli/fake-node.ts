@@ -337,7 +337,7 @@ export class FakeNode {
       checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),
-      fencing: () => fencingBoard(NODES, POWER_VIEWS),
+      fencing: () => fencingBoard(NODES, POWER_VIEWS, this.cib),
       "cluster-tool": () => ({ code: 0, out: "", err: "" }),
       "start-override": ({ who }) => {
         this.requests.push({ request: "start-override", who });

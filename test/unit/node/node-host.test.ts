@@ -145,6 +145,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     settings: { runStep: () => Promise.resolve(undefined), start: () => undefined, perform: () => undefined },
     checkHealth: () => Promise.resolve([]),
     preflightAgeMs: () => 0,
+    performLinkEffect: () => undefined,
     self: 1,
     nodes: [{ id: 1, name: "n1" }],
     mainSilenceMs: MAIN_SILENCE_MS,

@@ -5,6 +5,7 @@ import { plan } from "../../../runtime/model/edits/plan.ts";
 import { carrierAttribute } from "../../../runtime/model/records/carrier.ts";
 import { unfencedEdits } from "../../../runtime/model/unfenced.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
+import { GUEST_SCENARIOS } from "./guest-scenarios.ts";
 import { Machines } from "./machines.ts";
 import { Running } from "./running.ts";
 import { calls, hosts, list, nodesWith, ON_N1, onN1, SCORED, type Scenarios, standby } from "./scenario.ts";
@@ -255,7 +256,7 @@ const PLACEMENT: Scenarios = {
   },
 };
 
-export const RESOURCE_SCENARIOS: Scenarios = { ...CLONES, ...FAILURES, ...PLACEMENT };
+export const RESOURCE_SCENARIOS: Scenarios = { ...CLONES, ...FAILURES, ...PLACEMENT, ...GUEST_SCENARIOS };
 
 export const OPERATION_SCENARIOS: Scenarios = {
   enabled: { run: (monitor) => hosts(withMonitor(monitor).crash()), unset: "n1", values: { false: "none" } },

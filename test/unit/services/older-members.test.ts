@@ -1,12 +1,14 @@
-// Tests that a member of an earlier release never gives a service a reference to a secret of the cluster as its password.
+// Tests that a member of an earlier release gets neither a reference to a secret of the cluster nor a remote node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { RESOURCES } from "../../../runtime/model/cib/sections.ts";
-import { secretsTooNew } from "../../../runtime/services/older-members.ts";
+import { canReceive, tooNewForMembers } from "../../../runtime/services/older-members.ts";
+import type { Operation } from "../../../runtime/services/operation.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
@@ -47,10 +49,49 @@ test("only a new reference is refused beside an older node", () => {
     };
     const edited = applyEdits(cib, [edit]);
     assert.ok(edited.ok);
-    return secretsTooNew({ previous: cib, next: edited.cib }, standing)?.code;
+    return tooNewForMembers({ previous: cib, next: edited.cib }, standing)?.code;
   };
 
   assert.equal(refusal(OLDER, "secret:cluster:other"), "node-too-old");
   assert.equal(refusal(OLDER, "plain"), undefined);
   assert.equal(refusal(FEATURE_LEVEL, "secret:cluster:other"), undefined);
+});
+
+const NEW_NODES = {
+  "remote node": '<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>',
+  "guest node": `<primitive id="vm" class="ocf" provider="systole" type="dummy">
+    <meta_attributes id="m"><nvpair id="g" name="remote-node" value="far"/></meta_attributes></primitive>`,
+  bundle: '<bundle id="box"><podman image="x"/></bundle>',
+};
+
+for (const [title, xml] of Object.entries(NEW_NODES)) {
+  test(`a new ${title} is refused beside an older node`, () => {
+    const [older, current] = [OLDER, FEATURE_LEVEL].map((level) => running(level).node(1).machine);
+    assert.ok(older && current);
+    const edited = applyEdits(older.cib, [{ edit: "put", parent: RESOURCES, element: parseXml(xml) }]);
+    assert.ok(edited.ok);
+    const change = { previous: older.cib, next: edited.cib };
+
+    assert.equal(tooNewForMembers(change, older.standing)?.code, "node-too-old");
+    assert.equal(tooNewForMembers(change, current.standing), undefined);
+    assert.equal(tooNewForMembers({ previous: edited.cib, next: edited.cib }, older.standing), undefined);
+  });
+}
+
+test("an older node gets no operation of a connection, not even a probe", () => {
+  const probe = (type: string): Operation => ({
+    operationKey: "far_monitor_0",
+    transitionKey: "1:1:7:run",
+    action: "monitor",
+    intervalMs: 0,
+    timeoutMs: 1_000,
+    startDelayMs: 0,
+    resource: { id: "far", class: "ocf", provider: "pacemaker", type },
+    parameters: {},
+    meta: {},
+  });
+
+  assert.equal(canReceive(OLDER, probe("remote")), false);
+  assert.equal(canReceive(OLDER, probe("Dummy")), true);
+  assert.equal(canReceive(FEATURE_LEVEL, probe("remote")), true);
 });

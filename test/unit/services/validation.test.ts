@@ -139,3 +139,15 @@ test("a change with more resources than the cluster can hold is refused", () => 
   const codes = createValidator(config().quorum)(next, cib()).map(({ code }) => code);
   assert.deepEqual(new Set(codes), new Set(["too-large"]));
 });
+
+test("a remote node cannot get the name of a member, but one that has it does not block other changes", () => {
+  const validate = createValidator(config().quorum);
+  const withRemote = (id: string) =>
+    parseXml(
+      `<cib><configuration><crm_config/><nodes/><resources><primitive id="${id}" class="ocf" provider="pacemaker" type="remote"/></resources><constraints/></configuration></cib>`,
+    );
+
+  assert.deepEqual(validate(withRemote("r1"), cib()), []);
+  assert.equal(validate(withRemote("N2"), cib()).at(-1)?.code, "invalid-value");
+  assert.deepEqual(validate(withRemote("N2"), withRemote("N2")), []);
+});

@@ -1,7 +1,7 @@
 // `systole status --check`: one line and an exit code, in the format of Nagios plugins.
 
 import { checkStatus, type StatusCheck } from "../../../client/diagnostics/status.ts";
-import { countRunning, LEVELS, type Level } from "../../../model/status/check.ts";
+import { countOnline, countRunning, LEVELS, type Level } from "../../../model/status/check.ts";
 import { CommandExit, reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
@@ -21,11 +21,16 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   const { status, findings } = check;
   const level = findings[0]?.level ?? 0;
   const { running, all } = countRunning(status.resources);
-  const online = status.nodes.filter(({ state }) => state === "online").length;
-  const good = `${online} of ${status.nodes.length} nodes are online, ${running} of ${all} resources run`;
+  const { members, remotes } = countOnline(status.nodes);
+  const andRemotes = remotes.all === 0 ? "" : ` and ${remotes.online} of ${remotes.all} remote nodes`;
+  const good = `${members.online} of ${members.all} nodes${andRemotes} are online, ${running} of ${all} resources run`;
   const caveat = status.readiness?.verdict === "fails" ? [status.readiness.text] : [];
   const texts = findings.map(({ text }) => text);
-  const performanceData = `nodes_online=${online};;;0;${status.nodes.length} resources_running=${running};;;0;${all}`;
+  const performanceData = [
+    `nodes_online=${members.online};;;0;${members.all}`,
+    `resources_running=${running};;;0;${all}`,
+    ...(remotes.all === 0 ? [] : [`remote_nodes_online=${remotes.online};;;0;${remotes.all}`]),
+  ].join(" ");
   printResult(io, options, level, level === 0 ? [good, ...caveat] : texts, performanceData);
 }
 

@@ -13,6 +13,7 @@ import { Draft } from "./draft.ts";
 import { convertNodeFile, surveyedCorosync } from "./node-file.ts";
 import { problemFindings } from "./problems.ts";
 import { convertQuorum } from "./quorum.ts";
+import { remoteNodeFindings } from "./remote-nodes.ts";
 import { convertSecrets } from "./secrets.ts";
 import { membershipFindings, stateFindings } from "./state.ts";
 import { checkDevices, convertWatchdog } from "./watchdog.ts";
@@ -39,7 +40,11 @@ export async function convertSurvey(
   const draft = new Draft(surveyed, survey.epochMs);
   const wasInMaintenance = draft.properties.maintenance;
   const state = carriedState(surveyed);
-  draft.report(...membershipFindings(surveyed), ...stateFindings(state, survey.epochMs));
+  draft.report(
+    ...membershipFindings(surveyed),
+    ...remoteNodeFindings(surveyed),
+    ...stateFindings(state, survey.epochMs),
+  );
 
   const imported = await convertNodeFile(draft, survey, choices, local);
   const device = convertWatchdog(draft, survey.sbd, choices, imported?.detectionTimeoutMs ?? 0);

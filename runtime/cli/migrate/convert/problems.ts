@@ -2,6 +2,7 @@
 
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { REMOTE_AGENT } from "../../../model/cib/remote-nodes.ts";
 import { agentOf, type ConfiguredResource } from "../../../model/cib/resources.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
@@ -47,7 +48,9 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
 }
 
 function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {
-  const agents = [...new Set(primitives.map(agentOf))].filter((agent) => agent.startsWith("ocf:pacemaker:"));
+  const agents = [...new Set(primitives.map(agentOf))].filter(
+    (agent) => agent.startsWith("ocf:pacemaker:") && agent !== REMOTE_AGENT,
+  );
   const text = `Pacemaker's packages have the agents ${agents.join(", ")}. Keep them installed, with their units disabled.`;
   return agents.length === 0 ? [] : [note("pacemaker-agents", text)];
 }

@@ -17,6 +17,7 @@ import { AGENT_DIRECTORIES } from "../../../os/paths.ts";
 import { bundledFiles } from "../../../plugin-host/describing.ts";
 import { writeOcfAgent } from "../../commands/export/ocf.ts";
 import { convertBack } from "../convert/back.ts";
+import { remoteNodeBackFindings } from "../convert/remote-nodes.ts";
 import { membershipFindings } from "../convert/state.ts";
 import { surveyedCib, surveyPacemaker } from "../source/survey.ts";
 import { blocking, type CarriedSecret, type Finding } from "../types.ts";
@@ -117,6 +118,7 @@ async function findingsOf(
   return [
     ...findings,
     ...membershipFindings(cib, lost),
+    ...remoteNodeBackFindings(cib),
     ...(await secretFindings(secrets, (name) => local.use((session) => getSecret(session, name)))),
     ...missing.map((agent) =>
       blocking(

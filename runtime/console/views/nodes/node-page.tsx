@@ -1,13 +1,13 @@
 // The page of one node: its state, problems, resources, attributes, links and fences.
 
 import { useState } from "preact/hooks";
-import type { NodeStatus } from "../../../model/status/schema.ts";
+import type { ConnectionStatus, NodeStatus } from "../../../model/status/schema.ts";
 import type { Snapshot } from "../../../web/contract.ts";
 import { NodeActions } from "../../actions/buttons.tsx";
 import { DemoButtons } from "../../actions/demo-buttons.tsx";
 import { href } from "../../data/route.ts";
-import { ResourceLink, SearchBox, usePaged } from "../../ui/controls.tsx";
-import { Card, Page, Table } from "../../ui/layout.tsx";
+import { NodeLink, ResourceLink, SearchBox, usePaged } from "../../ui/controls.tsx";
+import { Card, Facts, Page, Table } from "../../ui/layout.tsx";
 import { NodeState, ResourceState } from "../../ui/states.tsx";
 import { Empty } from "../../ui/status.tsx";
 import { Problems } from "../overview/problems.tsx";
@@ -18,6 +18,7 @@ import { membershipVersion } from "./topology.ts";
 
 const PARENT = { title: "Nodes and fencing", href: href("nodes") };
 const PAGE = 20;
+const KINDS = { member: "Member", remote: "Remote node", guest: "Guest node", ping: "Ping node" } as const;
 
 export function NodePage({ name, snapshot }: { name: string; snapshot: Snapshot }) {
   const { status, states, problems } = snapshot;
@@ -30,8 +31,8 @@ export function NodePage({ name, snapshot }: { name: string; snapshot: Snapshot 
     );
   }
   const facts = [
-    node.coordinator ? "Coordinator" : node.kind === "member" ? "Member" : `${node.kind} node`,
-    `id ${node.id}`,
+    node.coordinator ? "Coordinator" : KINDS[node.kind],
+    node.connection === undefined && `id ${node.id}`,
     node.version && `Systole ${node.version}`,
     node.local && "the console is connected to this node",
   ];
@@ -51,11 +52,30 @@ export function NodePage({ name, snapshot }: { name: string; snapshot: Snapshot 
       <Problems problems={problems.filter((problem) => problem.node === name)} />
       <Resources name={name} snapshot={snapshot} />
       {node.kind === "member" && <LinksCard version={membershipVersion(snapshot)} only={name} />}
+      {node.connection !== undefined && <Connection name={name} connection={node.connection} />}
       <div class="columns">
         <Attributes node={node} />
         <FencingHistory status={status} only={name} />
       </div>
     </Page>
+  );
+}
+
+function Connection({ name, connection }: { name: string; connection: ConnectionStatus }) {
+  const { state, owner, server, port, host, hostNode, bundle } = connection;
+  const resource = bundle ?? host ?? name;
+  return (
+    <Card title="Connection">
+      <Facts
+        facts={[
+          ["State", state.replace("-", " ")],
+          ["Held by", owner === undefined ? "no member" : <NodeLink key="owner" name={owner} />],
+          ["Address", port === undefined ? "unknown" : `${server ?? hostNode ?? "its host"}, port ${port}`],
+          ["Resource", state === "deleted" ? "none" : <ResourceLink key="resource" id={resource} />],
+          ...(hostNode === undefined ? [] : [["Runs on", <NodeLink key="host" name={hostNode} />] as const]),
+        ]}
+      />
+    </Card>
   );
 }
 

@@ -50,17 +50,22 @@ function NodeTable({ snapshot, topology }: { snapshot: Snapshot; topology: Topol
   return (
     <Card title="Nodes" flush>
       <Table label="Table of nodes" columns={["Node", "State", "Resources", "Votes", "Release"]}>
-        {status.nodes.map(({ name, kind, coordinator, running, version }) => (
+        {status.nodes.map(({ name, kind, connection, coordinator, running, version }) => (
           <tr key={name}>
             <th scope="row">
               <NodeLink name={name} />
-              <span class="nodes-role muted small-text">{coordinator ? "coordinator" : kind !== "member" && kind}</span>
+              <span class="nodes-role muted small-text">
+                {coordinator ? "coordinator" : kind !== "member" && kind}
+                {connection?.owner && `, connected to ${connection.owner}`}
+              </span>
             </th>
             <td>
               <NodeState states={states} name={name} />
             </td>
             <td class="number">{running}</td>
-            <td class="number">{topology?.votes.find((one) => one.name === name)?.votes}</td>
+            <td class="number">
+              {connection === undefined ? topology?.votes.find((one) => one.name === name)?.votes : "none"}
+            </td>
             <td class="muted">{version ?? "unknown"}</td>
           </tr>
         ))}

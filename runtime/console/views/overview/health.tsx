@@ -10,12 +10,14 @@ const LEVELS = { good: "Healthy", warn: "Warning", bad: "Critical" } as const;
 
 export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snapshot }) {
   const { quorum, fencing } = status;
-  const nodes = status.nodes.filter(({ kind }) => kind !== "ping");
+  const nodes = status.nodes.filter(({ kind }) => kind === "member");
+  const remotes = status.nodes.filter(({ connection }) => connection !== undefined);
+  const connected = remotes.filter(({ state }) => state === "online").length;
   const online = nodes.filter(({ state }) => state === "online").length;
   const total = health.resources.reduce((sum, { count }) => sum + count, 0);
   const running = health.resources.find(({ word }) => word === "running")?.count ?? 0;
   const others = health.resources.filter(({ word }) => word !== "running");
-  const unfenceable = nodes.filter((node) => node.unfenceable !== undefined).length;
+  const unfenceable = status.nodes.filter((node) => node.unfenceable !== undefined).length;
   return (
     <section class={`card overview-health tone-${health.tone}`} aria-label="Health">
       <div class="overview-headline" role="status">
@@ -29,6 +31,7 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
       <div class="overview-stats">
         <Stat name="Nodes" section="nodes" value={online} of={nodes.length} unit="online">
           {status.coordinator === undefined ? "No coordinator yet" : `Coordinator ${status.coordinator}`}
+          {remotes.length > 0 && `; ${connected} of ${counted(remotes.length, "remote node")} online`}
         </Stat>
         <Stat name="Resources" section="resources" value={running} of={total} unit="running">
           {others.map(({ word, count }) => `${thousands(count)} ${word}`).join(", ") ||

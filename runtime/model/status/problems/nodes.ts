@@ -2,10 +2,11 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
-import { leftRunningText } from "../format.ts";
+import { leftRunningText, pendingWord } from "../format.ts";
 import { needsFence } from "../nodes.ts";
 import type { ClusterStatus, FenceAdvice, NodeStatus, ResourceStatus } from "../schema.ts";
 import { named, type Problem, sentence } from "./problem.ts";
+import { disconnectionProblems, START_DAEMON } from "./remote-nodes.ts";
 
 const START_NODE = "systemctl start systole";
 
@@ -15,22 +16,35 @@ export function nodeProblems(status: ClusterStatus): Problem[] {
 }
 
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
-  const { name, state, leftRunning, reason } = node;
+  const { name, state, leftRunning, reason, connection } = node;
   if (leftRunning !== undefined) {
     const title = `${name} is ${leftRunningText(leftRunning)}`;
     const fix = `Start Systole on ${name}. Until then, nothing monitors them.`;
-    return [{ code: "node-left-running", level: 1, title, fix, command: START_NODE, node: name }];
+    const command = connection === undefined ? START_NODE : START_DAEMON;
+    return [{ code: "node-left-running", level: 1, title, fix, command, node: name }];
   }
   if (state === "online") return restrictions(status, node);
   if (state === "pending" && needsFence(node) && status.quorum.quorate) return [uncleanProblem(status, node)];
   if (state === "pending" || state === "shutting-down") {
-    const title = `${name} is ${state === "pending" ? "joining" : "shutting down"}`;
+    const title = `${name} is ${state === "pending" ? pendingWord(node) : "shutting down"}`;
     const cause = reason && `It is not online yet, because ${reason}.`;
     return [{ code: "node-changing", level: 1, title, ...given({ cause }), node: name }];
   }
   // The problem of the quorum names the missing nodes, and nobody here can fence them.
   if (!status.quorum.quorate && status.quorum.established) return [];
-  return [state === "offline" ? offlineProblem(status, node) : uncleanProblem(status, node)];
+  if (state === "unclean") return [connection?.host === undefined ? uncleanProblem(status, node) : guestProblem(node)];
+  return connection === undefined ? [offlineProblem(status, node)] : disconnectionProblems(status, node, connection);
+}
+
+function guestProblem({ name, reason, connection }: NodeStatus): Problem {
+  return {
+    code: "node-unclean",
+    level: 2,
+    title: `${name} is not fenced yet`,
+    cause: `${name} is unclean, because ${reason}.`,
+    fix: `None is needed: the cluster stops ${connection?.host}, or fences its node, and then recovers by itself.`,
+    node: name,
+  };
 }
 
 /** A standby or maintenance that lasts until a restart is not in the configuration, so it is not listed as left behind. */
@@ -48,9 +62,8 @@ function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStat
     }));
 }
 
-function offlineProblem({ fencingHistory }: ClusterStatus, { name, kind }: NodeStatus): Problem {
+function offlineProblem({ fencingHistory }: ClusterStatus, { name }: NodeStatus): Problem {
   const problem = { code: "node-offline", level: 1, title: `${name} is offline`, node: name } as const;
-  if (kind !== "member") return problem;
   const fence = fencingHistory.findLast(
     ({ target, state, action }) => target === name && state === "done" && action !== "on",
   );

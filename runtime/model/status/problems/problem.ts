@@ -8,6 +8,7 @@ export type ProblemCode =
   | "fence-failed"
   | "node-unclean"
   | "node-offline"
+  | "node-unreachable"
   | "node-left-running"
   | "node-changing"
   | "node-restricted"

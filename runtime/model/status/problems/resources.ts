@@ -7,6 +7,7 @@ import { INFINITY } from "../../values/score.ts";
 import { lacksPromotedInstance } from "../check.ts";
 import { failCountText, failedOperationTexts } from "../format.ts";
 import { needsFence } from "../nodes.ts";
+import { isConnection } from "../remote-nodes.ts";
 import { degradations } from "../reports.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../schema.ts";
 import type { States } from "../states.ts";
@@ -29,9 +30,11 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
   if (!status.quorum.quorate) return [];
   const primitives = status.resources.flatMap((resource) => primitivesOf(resource, resource.id, false));
   const failures = byResource(status.failures);
+  // The problem of a node that is not connected includes the failures of its connection.
+  for (const { name, state, connection } of status.nodes) if (connection && state !== "online") failures.delete(name);
   const operations = byResource(status.failedOperations);
   const unfenced = status.nodes
-    .filter((node) => node.kind === "member" && node.leftRunning === undefined && needsFence(node))
+    .filter((node) => node.kind !== "guest" && node.leftRunning === undefined && needsFence(node))
     .map(({ name }) => name);
   const found: Problem[] = [];
   const stopped: Primitive[] = [];
@@ -44,7 +47,7 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
       found.push(afterFence(withProspect(problem, status, primitive, own), unfenced));
     } else if (primitive.isDown && !unfenced.includes(unprobedOn)) stopped.push(primitive);
   }
-  // Fail counts outlive a deleted resource.
+  // Fail counts outlive a deleted resource. Those of connections are left, too.
   for (const [id, own] of failures) found.push(failCountProblem(id, own, operations.get(id) ?? []));
   return [
     ...found,
@@ -57,6 +60,7 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
 function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: boolean): Primitive[] {
   const isDisabled = isDisabledAbove || resource.disabled;
   if (resource.kind !== "primitive") return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
+  if (isConnection(resource)) return [];
   const isUp = resource.activities.some(
     ({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed),
   );

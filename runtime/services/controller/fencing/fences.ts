@@ -6,12 +6,15 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
+import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { configuredNode } from "../../../model/cib/sections.ts";
 import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
 import type { RequestOutcome } from "../../messages.ts";
+import { remoteState } from "../../remote/node-state.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeNamed } from "../effects.ts";
+import { recordFence } from "../remote/sessions.ts";
 import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "../status/node-states.ts";
 import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";
@@ -132,7 +135,11 @@ export class Fences {
     const { writer } = context;
     // The CIB may list a node that the configuration files do not name any more.
     const node = nodeNamed(this.#config, record.target) ?? listedNode(writer.working, record.target);
-    if (ok && node !== undefined && record.action === "on") {
+    const remote = node === undefined && isRemote(writer.working, record.target) ? record.target : undefined;
+    if (ok && remote !== undefined) {
+      if (record.action !== "on") recordFence(remote, context);
+      else writer.write(unfencedEdits(context, { id: remote, name: remote }, this.#unfenceAttributes.get(remote)));
+    } else if (ok && node !== undefined && record.action === "on") {
       writer.write(unfencedEdits(context, node, this.#unfenceAttributes.get(node.name)));
     } else if (ok && node !== undefined && context.incarnationOf(node.id) === undefined) {
       writer.write(downEdits(writer.working, node));
@@ -148,7 +155,7 @@ export class Fences {
     context: ControllerContext,
   ): void {
     const { node: target, action, who } = request;
-    if (this.#refuseUnknown(from, requestId, target)) return;
+    if (this.#refuseUnknown(from, requestId, target, context)) return;
     const node = nodeNamed(this.#config, target);
     const twin = node && caseTwinOf(this.#config.nodes, node);
     if (twin !== undefined && configuredNode(context.writer.lastCommitted, `${node?.id}`) === undefined) {
@@ -176,14 +183,14 @@ export class Fences {
     context: ControllerContext,
     lastIncarnationOf: (id: NodeId) => Incarnation,
   ): FenceRecord | undefined {
-    if (this.#refuseUnknown(from, requestId, target)) return undefined;
+    if (this.#refuseUnknown(from, requestId, target, context)) return undefined;
     const node = nodeNamed(this.#config, target);
-    if (node === undefined || context.incarnationOf(node.id) !== undefined) {
-      const reason = `${target} is a member of the cluster now, so it is not off. To power it off, fence it.`;
+    if (context.incarnationOf(node?.id ?? target) !== undefined) {
+      const reason = `${target} is ${node === undefined ? "connected to" : "a member of"} the cluster now, so it is not off. To power it off, fence it.`;
       this.#respond(from, requestId, { outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
-    this.#targets.set(target, lastIncarnationOf(node.id));
+    if (node !== undefined) this.#targets.set(target, lastIncarnationOf(node.id));
     this.#respond(from, requestId, { outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;
@@ -202,8 +209,8 @@ export class Fences {
     }
   }
 
-  #refuseUnknown(from: NodeId, requestId: string, target: string): boolean {
-    if (this.#config.nodes.some((node) => node.name === target)) return false;
+  #refuseUnknown(from: NodeId, requestId: string, target: string, { writer }: ControllerContext): boolean {
+    if (this.#config.nodes.some((node) => node.name === target) || isRemote(writer.working, target)) return false;
     const names = this.#config.nodes.map((node) => node.name).join(", ");
     const reason = `There is no node ${target} in this cluster. Use one of ${names}.`;
     this.#respond(from, requestId, { outcome: "refused", code: "no-such-node", reason });
@@ -213,6 +220,11 @@ export class Fences {
   #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
     this.#emit({ type: "request-answer", to, requestId, outcome });
   }
+}
+
+/** A node whose connection was deleted may still run resources. */
+function isRemote(cib: Element, name: string): boolean {
+  return remoteNodes(cib).has(name) || remoteState(cib, name) !== undefined;
 }
 
 /** The latest known incarnation of a node. */

@@ -7,9 +7,9 @@ import { DELETED_PROBE, type ResourceIdentity } from "../../calls.ts";
 import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
-import type { ControllerContext } from "../effects.ts";
+import { type ControllerContext, type ExecutorNode, executorNodes } from "../effects.ts";
 import { lastCallId } from "../status/history.ts";
-import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
+import { statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 import { isConfigured } from "./kept-services.ts";
 
@@ -17,7 +17,7 @@ import { isConfigured } from "./kept-services.ts";
 const PROBE_TIMEOUT_MS = 60_000;
 
 export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
-  const probes = context.config.nodes.flatMap((node) => probesOn(node, graph, context));
+  const probes = executorNodes(context).flatMap((node) => probesOn(node, graph, context));
   if (probes.length === 0) return graph;
   // An input may name an action that is not in the graph.
   const lastId = graph.synapses.reduce((last, { id, action, inputs }) => {
@@ -30,7 +30,7 @@ export function withDeletedServicesProbed(graph: TransitionGraph, context: Contr
   return { ...graph, synapses: [...graph.synapses, ...added] };
 }
 
-function probesOn(node: ConfiguredNode, graph: TransitionGraph, context: ControllerContext): Omit<GraphAction, "id">[] {
+function probesOn(node: ExecutorNode, graph: TransitionGraph, context: ControllerContext): Omit<GraphAction, "id">[] {
   if (context.incarnationOf(node.id) === undefined) return [];
 
   const nodeId = `${node.id}`;
@@ -63,7 +63,7 @@ function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: 
 }
 
 /** For a member below feature level 6, which reports no records: the services that it had when it left. */
-function keptAndDeleted(node: ConfiguredNode, context: ControllerContext): readonly ResourceIdentity[] {
+function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonly ResourceIdentity[] {
   // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
   if (!context.primary) return [];
 

@@ -6,6 +6,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Plan } from "../../messages.ts";
+import type { RemoteReport } from "../../remote/messages.ts";
 import type { ControllerInput } from "../inputs.ts";
 
 /** Consecutive non-empty plans that may be discarded. Views, fences, requests and changes that were already in the log cannot be held. */
@@ -13,7 +14,10 @@ export const MAX_STALE_PLANS = 5;
 /** After this, the plan is computed synchronously. The planner gives up on its thread earlier, so this is only a backstop. */
 export const PLAN_TIMEOUT_MS = 60_000;
 
-export type Report = Extract<ControllerInput, { type: "operation-result" | "operations-under-way" }>;
+export type Report = Extract<
+  ControllerInput,
+  { type: "operation-result" | "operations-under-way" | RemoteReport["type"] }
+>;
 
 export interface PendingPlan {
   readonly id: number;

@@ -16,6 +16,7 @@ import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-
 import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
+import { changesStatus } from "../remote/pseudo-actions.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
 import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
@@ -171,6 +172,7 @@ export class Planning {
     // Timeouts are suspended too, because their results may be held.
     if (this.#background.pending !== undefined) return;
     engine.dropLate(context);
+    engine.recordPseudoActions(context);
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
       if (this.#throttle.pausesUntilMs !== undefined && (!isTick || this.#throttle.pausesUntilMs > context.nowMs)) {
@@ -294,7 +296,8 @@ function hasProbes(graph: TransitionGraph | undefined): boolean {
 /** A released node stays in the plan until it has left. If that is all, the plan is empty. */
 function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   const isDone = ({ action }: Synapse) =>
-    action.kind === "pseudo" || (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));
+    (action.kind === "pseudo" && !changesStatus(action, cib)) ||
+    (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));
   return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
 }
 

@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { nodeState, nodeStatePath } from "../../attributes/edits.ts";
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../../executor/ocf.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
 
 /** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
 const REFUSED: ReadonlySet<string | undefined> = new Set(["2", "5"]);

@@ -10,6 +10,7 @@ import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
+import { INCARNATION } from "../../../model/status/nodes.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { TransitionGraph } from "../../transition.ts";
@@ -17,8 +18,7 @@ import { metaOf } from "../transition/operations.ts";
 import { activeResources, historyPath } from "./history.ts";
 import { keepLockEdits } from "./shutdown-locks.ts";
 
-/** Names the incarnation that a <node_state> describes, so that an earlier one's history is not mistaken for the current one's. */
-export const INCARNATION = "systole-incarnation";
+export { INCARNATION };
 
 /** INCARNATION.MACHINE.BOOT. May belong to a later incarnation than the <node_state> describes. */
 export const BOOT = "systole-boot";
@@ -197,7 +197,8 @@ export function downEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   return [...(state === undefined ? [] : forgetEdits(state, id)), { edit: "set", path: nodeStatePath(id), attributes }];
 }
 
-function forgetEdits(state: Element, id: string): CibEdit[] {
+/** Deletes the history and the attributes. */
+export function forgetEdits(state: Element, id: string): CibEdit[] {
   const edits: CibEdit[] = [];
   for (const name of ["lrm", "transient_attributes"]) {
     const part = childNamed(state, name);

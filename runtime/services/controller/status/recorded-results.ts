@@ -1,15 +1,16 @@
 // Deduplicates operation results. Nodes resend a result until it is acknowledged, and everything after a view change.
 
-import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
+import type { Incarnation } from "../../../kernel/membership/view.ts";
+import type { NodeKey } from "../../operation.ts";
 
 /** Results arrive in call id order, so the oldest can be evicted. */
 export const MAX_SEEN_PER_NODE = 16_384;
 
 export class RecordedResults {
-  readonly #nodes = new Map<NodeId, { readonly incarnation: Incarnation; readonly calls: Map<number, boolean> }>();
+  readonly #nodes = new Map<NodeKey, { readonly incarnation: Incarnation; readonly calls: Map<number, boolean> }>();
 
   /** Returns the result's state, and records it if it is new. */
-  check(node: NodeId, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
+  check(node: NodeKey, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
     let entry = this.#nodes.get(node);
     if (entry?.incarnation !== incarnation) {
       entry = { incarnation, calls: new Map() };
@@ -26,7 +27,7 @@ export class RecordedResults {
   }
 
   /** The result is committed. */
-  markCommitted(node: NodeId, incarnation: Incarnation, callId: number): void {
+  markCommitted(node: NodeKey, incarnation: Incarnation, callId: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.incarnation === incarnation && entry.calls.has(callId)) entry.calls.set(callId, true);
   }

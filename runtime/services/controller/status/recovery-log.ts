@@ -10,11 +10,10 @@ import type { RecoveryCode } from "../../../model/incidents/types.ts";
 import { Configured } from "../../../model/status/configured.ts";
 import { runToCompletion } from "../../../model/steps.ts";
 import { nodeState } from "../../attributes/edits.ts";
-import type { OperationResult } from "../../messages.ts";
 import type { UntimedEvent } from "../../node-events.ts";
-import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
+import type { OperationResult } from "../../operation.ts";
+import { type ControllerContext, configurationOf, type ExecutorNode, executorNodes, nodeName } from "../effects.ts";
 import { activeResources, isHealthyOn, isPromotedOn } from "./history.ts";
-import type { ConfiguredNode } from "./node-states.ts";
 
 const NAMES_IN_TEXT = 5;
 
@@ -62,7 +61,7 @@ export class RecoveryLog {
   }
 
   /** The node was lost or fenced. `before`: the CIB that still has its history. */
-  nodeLost(node: ConfiguredNode, before: Element, context: ControllerContext): void {
+  nodeLost(node: ExecutorNode, before: Element, context: ControllerContext): void {
     const id = `${node.id}`;
     const others = onlineNodes(context).filter((other) => other !== id);
     const lost = activeResources(before, id).flatMap((resource) => {
@@ -156,8 +155,13 @@ function isOnline(cib: Element, nodeId: string): boolean {
 }
 
 /** Not by the status, which lags when several nodes are lost at once. */
-function onlineNodes({ config, incarnationOf }: ControllerContext): string[] {
-  return config.nodes.filter(({ id }) => incarnationOf(id) !== undefined).map(({ id }) => `${id}`);
+function onlineNodes(context: ControllerContext): string[] {
+  // The services of a remote node outlast its owner.
+  const isUp = ({ id }: ExecutorNode) =>
+    typeof id === "string" ? isOnline(context.writer.working, id) : context.incarnationOf(id) !== undefined;
+  return executorNodes(context)
+    .filter(isUp)
+    .map(({ id }) => `${id}`);
 }
 
 function roleOf(cib: Element, nodeIds: readonly string[], resource: string): number {

@@ -14,16 +14,16 @@ import {
   type OperationDigest,
   recordResult,
 } from "../../executor/history.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
 import { withdrawalEdits } from "../../start-records/reported.ts";
+import type { ExecutorNode } from "../effects.ts";
 import { historyOf, historyPath } from "./history.ts";
-import type { ConfiguredNode } from "./node-states.ts";
 import { withShutdownLock } from "./shutdown-locks.ts";
 
 /** Empty if the history has a newer result. */
 export function historyEdits(
   cib: Element,
-  node: ConfiguredNode,
+  node: ExecutorNode,
   result: OperationResult,
   digest: OperationDigest,
   configuration: Configuration,

@@ -18,7 +18,7 @@ import { historiesOf } from "../../../model/history/entries.ts";
 import { isVacant, rosterOf } from "../../../model/records/roster.ts";
 import { isLocked, lockableServices, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { nodeState, transientAttribute } from "../../attributes/edits.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
 import { historyOf, historyPath, isActive } from "./history.ts";
 
 function putEdits(nodeId: string, history: Element): CibEdit[] {

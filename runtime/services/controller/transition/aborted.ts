@@ -7,7 +7,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { isNative } from "../../executor/ocf.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction } from "../../transition.ts";
 import { activeResources } from "../status/history.ts";
 import { isDown } from "../status/node-states.ts";
@@ -67,12 +67,12 @@ export class PreNotifications {
   readonly #received = new Map<string, string>();
 
   /** True if the instance has received this notification, and nothing has happened since. */
-  knows(node: number, operation: Operation): boolean {
+  knows(node: NodeKey, operation: Operation): boolean {
     return this.#received.get(`${node} ${operation.resource.id}`) === contentOf(operation);
   }
 
   /** Records a successful operation. */
-  ended(node: number, operation: Operation): void {
+  ended(node: NodeKey, operation: Operation): void {
     const { action, meta, resource } = operation;
     if (action === "notify" && meta["notify_type"] === "pre") {
       this.#received.set(`${node} ${resource.id}`, contentOf(operation));

@@ -4,8 +4,9 @@
 // later plan would use the parameters of a changed resource, and none for a deleted one.
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
-import type { Operation } from "../../messages.ts";
-import { type ControllerContext, nodeNamed } from "../effects.ts";
+import type { Operation } from "../../operation.ts";
+import { type ControllerContext, executorNamed } from "../effects.ts";
+import { sendOperation } from "../remote/write-ahead.ts";
 import { operationOf } from "./operations.ts";
 import { inheritedOperation, type PendingOperation, type PendingOperations } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
@@ -49,12 +50,11 @@ export class Arrivals {
       if (transition === current) continue;
       this.#due.delete(resource);
 
-      const node = nodeNamed(context.config, operation.meta["migrate_target"]);
+      const node = executorNamed(context, operation.meta["migrate_target"]);
       const incarnation = node && context.incarnationOf(node.id);
       if (node === undefined || incarnation === undefined || !context.runsServices) continue;
 
-      pending.add(inheritedOperation(operation, node.id, incarnation, context.nowMs));
-      context.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
+      sendOperation(inheritedOperation(operation, node.id, incarnation, context.nowMs), pending, context);
       const text = `${resource} completes its migration to ${node.name}`;
       context.reportOperation({ code: ARRIVAL, text, severity: "info", node: node.name, resource });
     }

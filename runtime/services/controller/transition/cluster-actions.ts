@@ -4,17 +4,16 @@ import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
 import { attributeEdit, nodeStatePath } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
-import type { ControllerContext } from "../effects.ts";
+import type { ControllerContext, ExecutorNode } from "../effects.ts";
 import { formatLeaving } from "../messages.ts";
 import { activeResources } from "../status/history.ts";
-import type { ConfiguredNode } from "../status/node-states.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 import { metaOf } from "./operations.ts";
 
 /** Performs a non-fencing cluster action, which completes synchronously. */
 export function clusterAction(
   action: GraphAction,
-  node: ConfiguredNode | undefined,
+  node: ExecutorNode | undefined,
   context: Pick<ControllerContext, "writer" | "report">,
 ): void {
   const { writer } = context;
@@ -41,11 +40,6 @@ export function clusterAction(
         ...given({ node: action.node }),
       });
       break;
-    case "maintenance_nodes":
-      for (const { id, attributes } of action.maintenance ?? []) {
-        edits.push({ edit: "set", path: nodeStatePath(id), attributes });
-      }
-      break;
     default:
       context.report({
         kind: "transition",
@@ -66,7 +60,7 @@ export function digestAttributes(action: GraphAction): Readonly<Record<string, s
 /** Marks a node as unfenced, for resources that require it. */
 export function unfencedEdits(
   context: ControllerContext,
-  node: ConfiguredNode,
+  node: ExecutorNode,
   digests: Readonly<Record<string, string>> = {},
 ): readonly CibEdit[] {
   const seconds = Math.floor(context.epochMs / 1000);

@@ -1,10 +1,9 @@
 // Withholds an operation that a member of an earlier release would drop. It leaves no result, so nothing is recovered and nobody is fenced; the actions that
 // depend on it wait for the upgrade of that member.
 
-import type { Operation } from "../../messages.ts";
 import { canReceive } from "../../older-members.ts";
-import type { ControllerContext } from "../effects.ts";
-import type { ConfiguredNode } from "../status/node-states.ts";
+import type { Operation } from "../../operation.ts";
+import type { ControllerContext, ExecutorNode } from "../effects.ts";
 
 export class Deliveries {
   /** The last transitions that have sent and that have withheld an operation. */
@@ -13,8 +12,9 @@ export class Deliveries {
   readonly #reported = new Set<string>();
 
   /** Whether the operation may be sent to the node. Reports it once if not. */
-  admit(operation: Operation, node: ConfiguredNode, transition: number, context: ControllerContext): boolean {
-    if (node.id === context.config.self || canReceive(context.featureLevelOf(node.id), operation)) {
+  admit(operation: Operation, node: ExecutorNode, transition: number, context: ControllerContext): boolean {
+    const { id } = node;
+    if (typeof id === "string" || id === context.config.self || canReceive(context.featureLevelOf(id), operation)) {
       this.#sentIn = transition;
       return true;
     }

@@ -7,29 +7,31 @@ import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../../kernel/messages.ts";
-import { operationKey as keyOf } from "../../../model/cib/operation-key.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
-import { type ControllerContext, configurationOf, nodeName, nodeNamed } from "../effects.ts";
+import { type ControllerContext, configurationOf, type ExecutorNode, executorNamed, nodeName } from "../effects.ts";
+import type { ControllerInput } from "../inputs.ts";
 import { isConfigured } from "../maintenance/kept-services.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
 import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
+import { recordPseudoAction } from "../remote/pseudo-actions.ts";
+import { canSend, probeAbandoned, sendOperation } from "../remote/write-ahead.ts";
 import { historyOf, knowsOperation, lastCallId } from "../status/history.ts";
-import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
-import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
+import { forgetPendingEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { Arrivals } from "./arrivals.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { Deliveries } from "./deliveries.ts";
+import { performHistoryAction } from "./history-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
-import { isProbe, metaOf, operationOf } from "./operations.ts";
+import { isProbe, operationOf } from "./operations.ts";
 import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
 import { PlannedFences } from "./planned-fences.ts";
 import { Probes } from "./probes.ts";
@@ -39,6 +41,7 @@ import { writeResult } from "./write-result.ts";
 /** Allowed only in a primary view. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 
+type OperationReport = Extract<ControllerInput, { type: "operations-under-way" }>;
 type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
@@ -134,7 +137,12 @@ export class TransitionEngine {
     this.#isOrphanStarting = starting.some((resource) => !isConfigured(context.writer.working, resource));
 
     // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
-    for (let round = 0; round <= run.size; round++) if (!this.#startSome(run, context, isWanted)) return;
+    for (let round = 0; round <= run.size; round++) if (!this.#startSome(run, context, isWanted)) break;
+    this.recordPseudoActions(context);
+  }
+
+  recordPseudoActions(context: ControllerContext): void {
+    for (const action of this.run?.takeUnrecorded() ?? []) recordPseudoAction(action, context);
   }
 
   /** Returns false if nothing could start. */
@@ -173,7 +181,7 @@ export class TransitionEngine {
 
   #tryStart(run: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {
     if (action.kind === "cluster") return this.#tryCluster(run, action, context);
-    const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
+    const node = nodeOf(action, context);
     const incarnation = node === undefined ? undefined : context.incarnationOf(node.id);
     if (node === undefined || incarnation === undefined || action.primitive === undefined) {
       run.start(action.id);
@@ -209,9 +217,12 @@ export class TransitionEngine {
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;
+    if (!canSend(operation, node, context)) return false;
+
     run.start(action.id);
-    if (this.#isDoneAtOnce(run, action, node.id, context)) return true;
-    this.#dispatch(run, action, operation, node, incarnation, context);
+    const isAnnounced = action.operation === "notify" && this.#preNotifications.knows(node.id, operation);
+    if (isAnnounced || performHistoryAction(operation, node.id, context)) run.confirm(action.id);
+    else this.#dispatch(run, action, operation, node, incarnation, context);
     return true;
   }
 
@@ -220,7 +231,7 @@ export class TransitionEngine {
     this.#arrivals.send(this.run?.number, this.pendingOperations, context);
 
     for (const { run, action } of this.#aborted.candidates) {
-      const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
+      const node = nodeOf(action, context);
       const incarnation = node === undefined ? undefined : context.incarnationOf(node.id);
       const operation = operationOf(action, run.number, context.config.runId);
       if (node !== undefined && this.pendingOperations.on(node.id, operation?.resource.id ?? "") !== undefined)
@@ -235,7 +246,7 @@ export class TransitionEngine {
     run: TransitionRun,
     action: GraphAction,
     operation: Operation,
-    node: ConfiguredNode,
+    node: ExecutorNode,
     incarnation: Incarnation,
     context: ControllerContext,
   ): void {
@@ -246,7 +257,7 @@ export class TransitionEngine {
     this.#preNotifications.begins(operation);
     this.#arrivals.begins(operation, run, context.config.runId);
     const delayMs = operation.startDelayMs + operation.timeoutMs + run.graph.clusterDelayMs;
-    this.pendingOperations.add({
+    const pending = {
       operation,
       node: node.id,
       incarnation,
@@ -255,8 +266,8 @@ export class TransitionEngine {
       transition: run.number,
       actionId: action.id,
       confirmed: true,
-    });
-    context.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
+    };
+    sendOperation(pending, this.pendingOperations, context);
     const text = formatAction(action);
     const about = { node: node.name, resource: operation.resource.id };
     if (text !== undefined) context.reportOperation({ code: action.operation, text, severity: "info", ...about });
@@ -287,39 +298,10 @@ export class TransitionEngine {
     return true;
   }
 
-  /** The channel is FIFO, so cancellations and deletions need no response. */
-  #isDoneAtOnce(run: TransitionRun, action: GraphAction, node: NodeId, context: ControllerContext): boolean {
-    const resource = action.primitive?.id ?? "";
-    const { writer } = context;
-    if (action.operation === "cancel") {
-      const interval = metaOf(action, "interval") ?? "0";
-      const operationKey = keyOf(resource, metaOf(action, "operation") ?? "monitor", Number(interval));
-      const transitionKey = this.#operationOf(run, action, context)?.transitionKey ?? operationKey;
-      context.emit({
-        type: "send",
-        to: node,
-        message: { type: "operation-cancel", transitionKey, resource, operationKey },
-      });
-      writer.write(cancelEdits(writer.working, `${node}`, resource, operationKey));
-    } else if (action.operation === "delete") {
-      context.emit({ type: "send", to: node, message: { type: "history-clear", resource } });
-      writer.write(forgetResourceEdits(writer.working, `${node}`, resource));
-    } else if (action.operation !== "notify" || !this.#isAnnounced(run, action, node, context)) {
-      return false;
-    }
-    run.confirm(action.id);
-    return true;
-  }
-
-  #isAnnounced(run: TransitionRun, action: GraphAction, node: NodeId, context: ControllerContext): boolean {
-    const operation = this.#operationOf(run, action, context);
-    return operation !== undefined && this.#preNotifications.knows(node, operation);
-  }
-
   #tryCluster(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
     if (action.operation === "stonith") return this.#fences.tryStart(run, action, context);
     if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
-    const node = nodeNamed(context.config, action.nodeId ?? action.node);
+    const node = nodeOf(action, context);
     if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(run, node)) return false;
     run.start(action.id);
     clusterAction(action, node, context);
@@ -328,7 +310,7 @@ export class TransitionEngine {
   }
 
   /** Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed, or receives one. */
-  #mayLeave(run: TransitionRun, node: ConfiguredNode): boolean {
+  #mayLeave(run: TransitionRun, node: ExecutorNode): boolean {
     if (this.pendingOperations.migratesTo(node.name)) return false;
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
   }
@@ -347,7 +329,7 @@ export class TransitionEngine {
     const acknowledge = () => {
       // The node may have restarted before the commit, and would discard its own result with this id.
       if (context.incarnationOf(node) !== incarnation) return;
-      context.emit({ type: "send", to: node, message: { type: "operation-noted", callId } });
+      context.send(node, { type: "operation-noted", callId });
     };
     const before = this.#recorded.check(node, incarnation, callId);
     if (before !== "new") {
@@ -368,6 +350,8 @@ export class TransitionEngine {
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
     if (result.status === "cancelled" || isCleanedUp) {
+      // A replayed operation may have run before it was cancelled.
+      if (typeof node === "string") probeAbandoned(node, this.pendingOperations, context);
       const { working } = context.writer;
       context.writer.write(
         forgetPendingEdits(working, `${node}`, operation.resource.id, operation.transitionKey),
@@ -435,10 +419,14 @@ export class TransitionEngine {
   }
 
   /** Reconciles a member's pending operations after a view change: those that it omits never arrived, and those of another coordinator are adopted. */
-  syncOperations(node: NodeId, operations: readonly Operation[], context: ControllerContext): void {
+  syncOperations({ node: member, session, operations }: OperationReport, context: ControllerContext): void {
+    const node = session?.remote ?? member;
     const incarnation = context.incarnationOf(node);
-    this.#sync.received(node);
-    if (incarnation === undefined) return;
+    if (session === undefined) this.#sync.received(member);
+    if (incarnation === undefined || (session !== undefined && session.epoch !== incarnation)) return;
+
+    // The operations of a former owner have the same keys as their replays.
+    if (session !== undefined) this.dropLost(context);
     const known = new Set(operations.map((operation) => operation.transitionKey));
     for (const pending of this.pendingOperations.dropUnknown(node, known)) {
       const { operation, transition, actionId } = pending;
@@ -451,6 +439,7 @@ export class TransitionEngine {
     for (const operation of others)
       this.pendingOperations.add(inheritedOperation(operation, node, incarnation, context.nowMs));
     if (others.length > 0) this.#related = new Related(context.writer.working);
+    if (session !== undefined) probeAbandoned(session.remote, this.pendingOperations, context);
   }
 
   /** Records overdue operations as timed out. */
@@ -464,6 +453,11 @@ export class TransitionEngine {
       this.#settle(result, pending, failed, context);
     }
   }
+}
+
+/** An action for a remote node goes to its present owner, whichever the plan has expected. */
+function nodeOf({ node, nodeId = node }: GraphAction, context: ControllerContext): ExecutorNode | undefined {
+  return executorNamed(context, nodeId);
 }
 
 /** The other partition may be about to start the services that this one gives up. */

@@ -3,7 +3,8 @@
 
 import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
-import type { Operation, ServiceMessage } from "../../messages.ts";
+import type { ServiceMessage } from "../../messages.ts";
+import type { Operation } from "../../operation.ts";
 
 export type OperationList = Extract<ServiceMessage, { type: "operations-under-way" }>;
 

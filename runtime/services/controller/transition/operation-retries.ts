@@ -2,8 +2,7 @@
 
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
-import type { NodeId } from "../../../kernel/membership/view.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 
 /** Delay after the second failure. */
 export const RETRY_FIRST_MS = 250;
@@ -40,7 +39,7 @@ export class OperationRetries {
     state.notBeforeMs = nowMs + pauseMs;
   }
 
-  isPaused(node: NodeId, { action, resource }: Operation, nowMs: number): boolean {
+  isPaused(node: NodeKey, { action, resource }: Operation, nowMs: number): boolean {
     const state = this.#backoffs.get(`${node} ${resource.id}`);
     if (state === undefined || state.notBeforeMs <= nowMs) return false;
     return state.actions.has(action) || RECOVERY.has(action);

@@ -3,7 +3,7 @@
 import { given } from "../../../kernel/objects.ts";
 import { formatTransitionKey, operationKey } from "../../../model/cib/operation-key.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
-import type { Operation } from "../../messages.ts";
+import type { Operation } from "../../operation.ts";
 import { attributesOnNode, type GraphAction } from "../../transition.ts";
 
 const META = "CRM_meta_";

@@ -1,8 +1,8 @@
 // Dispatched operations without a result. They outlive their transition, and block only related actions of the next one.
 
 import { earliest } from "../../../kernel/machine.ts";
-import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { Operation, OperationResult } from "../../messages.ts";
+import type { Incarnation } from "../../../kernel/membership/view.ts";
+import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";
@@ -17,7 +17,7 @@ const NO_TRANSITION = -1;
 
 export interface PendingOperation {
   readonly operation: Operation;
-  readonly node: NodeId;
+  readonly node: NodeKey;
   readonly incarnation: Incarnation;
   readonly sinceMs: number;
   deadlineMs: number;
@@ -62,21 +62,21 @@ export class PendingOperations {
   }
 
   /** Removes and returns the operations from earlier views that the node does not know. */
-  dropUnknown(node: NodeId, known: ReadonlySet<string>): PendingOperation[] {
+  dropUnknown(node: NodeKey, known: ReadonlySet<string>): PendingOperation[] {
     for (const pending of this.#pending.values()) {
       if (pending.node === node && known.has(pending.operation.transitionKey)) pending.confirmed = true;
     }
     return this.#drop((pending) => pending.node === node && !pending.confirmed);
   }
 
-  take(transitionKey: string, node: NodeId): PendingOperation | undefined {
+  take(transitionKey: string, node: NodeKey): PendingOperation | undefined {
     const pending = this.#pending.get(transitionKey);
     if (pending?.node !== node) return undefined;
     this.#pending.delete(transitionKey);
     return pending;
   }
 
-  on(node: NodeId, resource: string): PendingOperation | undefined {
+  on(node: NodeKey, resource: string): PendingOperation | undefined {
     for (const pending of this.#pending.values()) {
       if (pending.node === node && pending.operation.resource.id === resource) return pending;
     }
@@ -84,7 +84,7 @@ export class PendingOperations {
   }
 
   /** An equivalent pending operation. */
-  same(node: NodeId, operation: Operation): PendingOperation | undefined {
+  same(node: NodeKey, operation: Operation): PendingOperation | undefined {
     for (const pending of this.#pending.values()) {
       if (pending.node === node && sameOperation(pending.operation, operation)) return pending;
     }
@@ -92,7 +92,7 @@ export class PendingOperations {
   }
 
   /** Removes and returns the operations of departed incarnations. */
-  dropLost(incarnationOf: (id: NodeId) => Incarnation | undefined): PendingOperation[] {
+  dropLost(incarnationOf: (id: NodeKey) => Incarnation | undefined): PendingOperation[] {
     return this.#drop((pending) => incarnationOf(pending.node) !== pending.incarnation);
   }
 
@@ -146,7 +146,7 @@ export class PendingOperations {
   }
 
   /** Enforces migration-limit. */
-  atMigrationLimit({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeId): boolean {
+  atMigrationLimit({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeKey): boolean {
     if (migrationLimit === undefined || migrationLimit < 0 || !action.operation.startsWith("migrate_")) return false;
     const migrations = this.all.filter(
       (pending) => pending.node === node && pending.operation.action.startsWith("migrate_"),
@@ -160,7 +160,7 @@ export class PendingOperations {
     );
   }
 
-  othersOn(transition: number, node: NodeId): boolean {
+  othersOn(transition: number, node: NodeKey): boolean {
     return this.all.some((pending) => pending.transition !== transition && pending.node === node);
   }
 
@@ -175,7 +175,7 @@ export class PendingOperations {
 
 export function inheritedOperation(
   operation: Operation,
-  node: NodeId,
+  node: NodeKey,
   incarnation: Incarnation,
   nowMs: number,
 ): PendingOperation {

@@ -60,6 +60,8 @@ export class TransitionRun {
   readonly #pseudo = new ReadySteps<Step>();
   /** Failed actions whose post-notifications wait for the abort. */
   readonly #unnotified: Step[] = [];
+  /** Confirmed pseudo actions on whole nodes, which the status has yet to record. */
+  readonly #unrecorded: GraphAction[] = [];
   #isAborted = false;
   #confirmedCount = 0;
   #startedCount = 0;
@@ -129,7 +131,7 @@ export class TransitionRun {
     for (const { state, synapse } of this.#steps.values()) {
       const { action } = synapse;
       if (state === "confirmed" || state === "failed" || !isProbe(action)) continue;
-      if ((action.routerNode ?? action.nodeId) === nodeId) return true;
+      if (action.nodeId === nodeId) return true;
     }
     return false;
   }
@@ -153,6 +155,10 @@ export class TransitionRun {
 
   *clusterCandidates(): Generator<GraphAction> {
     for (const { synapse } of this.#readyOfCluster) yield synapse.action;
+  }
+
+  takeUnrecorded(): GraphAction[] {
+    return this.#unrecorded.splice(0);
   }
 
   start(id: number): void {
@@ -261,6 +267,8 @@ export class TransitionRun {
     for (let step = this.#pseudo.first; step !== undefined; step = this.#pseudo.first) {
       this.#complete(step);
       this.#pseudo.took();
+      const { action } = step.synapse;
+      if (action.operation === "stonith" || action.maintenance !== undefined) this.#unrecorded.push(action);
     }
   }
 }

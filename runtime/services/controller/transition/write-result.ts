@@ -3,9 +3,11 @@
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
-import type { OperationResult } from "../../messages.ts";
+import type { OperationResult } from "../../operation.ts";
+import { isConnection } from "../../remote/messages.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
+import { recordConnectionResult } from "../remote/sessions.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 
@@ -40,5 +42,6 @@ export function writeResult(
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
   context.onResult(result, severity === "warning", before);
+  if (isConnection(resource)) recordConnectionResult(result, before, context);
   return failed;
 }

@@ -1,23 +1,30 @@
 // Bundles: the address, container and connection that each replica implies.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import {
+  engineOf,
+  promotedReplicas,
+  type ReplicaHost,
+  replicaCount,
+  replicaHosts,
+} from "../../../model/cib/replicas.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
+import { countOf } from "../../../model/values/score.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Problem } from "../result.ts";
-import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT, type Host } from "./container.ts";
+import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT } from "./container.ts";
 import type { Bundle, Environment, Pool, Primitive, Replica } from "./definitions.ts";
 import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
 import { CONNECTION_AGENT, type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
 import { errorIn } from "./problems.ts";
-import { clonePoolOf, countOf, settingsOf } from "./settings.ts";
+import { clonePoolOf, settingsOf } from "./settings.ts";
 
 const MONITOR = { name: "monitor", interval: "60s" };
-const LAST_HOST_NUMBER = 254;
 
 export function bundleOf(environment: Environment, resource: ConfiguredResource): Bundle | Problem {
   const { id, config, meta } = resource;
-  const engine = childNamed(config, "docker") ?? childNamed(config, "podman");
+  const engine = engineOf(config);
   if (engine?.attributes["image"] === undefined) {
     const text = `Bundle "${id}" has no <docker> or <podman> with an image, so it is ignored.`;
     return errorIn(id, "bundle-without-container", text);
@@ -31,7 +38,7 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
   }
 
   const pool = poolOf(resource, engine, network);
-  const hosts = hostsOf(id, pool.size ?? 0, network["ip-range-start"]);
+  const hosts = replicaHosts(config, engine);
   const blueprint = { bundle: config, engine, network, hasContent: inner !== undefined, hosts };
   const content = inner && primitiveOf(environment, inner, { cloned: true, promotable: pool.promotable });
 
@@ -48,11 +55,10 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
 }
 
 function poolOf({ meta, children: [inner] }: ConfiguredResource, engine: Element, network: Blueprint["network"]): Pool {
-  const count = (name: string): number => countOf(engine.attributes[name]) ?? 0;
-  const promotedMax = count("promoted-max") || count("masters");
+  const promotedMax = promotedReplicas(engine);
   // Without addresses of their own, two replicas on a node would share the control port.
   const sharesPort = inner !== undefined && network["ip-range-start"] === undefined;
-  const perNode = sharesPort ? 1 : Math.max(1, count("replicas-per-host"));
+  const perNode = sharesPort ? 1 : Math.max(1, countOf(engine.attributes["replicas-per-host"]) ?? 0);
 
   // A bundle takes a clone's options, unless its engine's attributes decide.
   const options = new Map(meta);
@@ -60,30 +66,12 @@ function poolOf({ meta, children: [inner] }: ConfiguredResource, engine: Element
 
   return {
     ...clonePoolOf(options, true),
-    size: count("replicas") || Math.max(1, promotedMax),
+    size: replicaCount(engine),
     perNode,
     unique: perNode > 1,
     notify: isTrue(meta.get("notify") ?? inner?.meta.get("notify")),
     ordered: true,
   };
-}
-
-/** The range begins again after a replica that it has no address for. That is useless, but part of the containers' digests. */
-function hostsOf(bundle: string, count: number, firstIp: string | undefined): Host[] {
-  const hosts: Host[] = [];
-  for (let index = 0, ip = firstIp; index < count; index += 1, ip = ip === undefined ? firstIp : nextIp(ip)) {
-    hosts.push({ name: `${bundle}-${index}`, ip });
-  }
-  return hosts;
-}
-
-/** Skips the addresses that end in .0 and .255. Only IPv4 has a range. */
-function nextIp(ip: string): string | undefined {
-  if (!/^\d+(\.\d+){3}$/.test(ip)) return undefined;
-
-  const [first, second, subnet = 0, host = 0] = ip.split(".").map(Number);
-  const [nextSubnet, nextHost] = host < LAST_HOST_NUMBER ? [subnet, host + 1] : [subnet + 1, 1];
-  return nextSubnet <= LAST_HOST_NUMBER ? `${first}.${second}.${nextSubnet}.${nextHost}` : undefined;
 }
 
 interface Parts {
@@ -93,14 +81,14 @@ interface Parts {
   readonly content: Primitive | undefined;
 }
 
-function replicaOf({ environment, resource, blueprint, content }: Parts, host: Host, index: number): Replica {
+function replicaOf({ environment, resource, blueprint, content }: Parts, host: ReplicaHost, index: number): Replica {
   const implied = (implicit: Position["implicit"], sketch: Sketch): Primitive =>
     sketchedPrimitive(environment, sketch, { implicit }, resource);
   const { engine, network } = blueprint;
   const { ip } = host;
 
   const container = implied("container", {
-    id: `${resource.id}-${engine.name}-${index}`,
+    id: host.container,
     agent: { class: "ocf", provider: "heartbeat", type: engine.name },
     parameters: containerParameters(blueprint, host),
     operations: [MONITOR],

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flatMap } from "../../../kernel/objects.ts";
+import type { ReplicaHost } from "../../../model/cib/replicas.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 
 export const DEFAULT_CONTROL_PORT = "3121";
@@ -16,12 +17,7 @@ export interface Blueprint {
   readonly network: Element["attributes"];
   readonly hasContent: boolean;
   /** One for each replica: its name as a node, and its address. */
-  readonly hosts: readonly Host[];
-}
-
-export interface Host {
-  readonly name: string;
-  readonly ip: string | undefined;
+  readonly hosts: readonly ReplicaHost[];
 }
 
 interface Mount {
@@ -32,7 +28,7 @@ interface Mount {
   readonly isPrivate: boolean;
 }
 
-export function containerParameters(blueprint: Blueprint, host: Host): Record<string, string | undefined> {
+export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Record<string, string | undefined> {
   const { engine, hasContent } = blueprint;
   const mounts = mountsOf(blueprint, host);
 
@@ -48,7 +44,7 @@ export function containerParameters(blueprint: Blueprint, host: Host): Record<st
   };
 }
 
-function runOptions(blueprint: Blueprint, host: Host, mounts: readonly Mount[]): string {
+function runOptions(blueprint: Blueprint, host: ReplicaHost, mounts: readonly Mount[]): string {
   const { name: engine, attributes } = blueprint.engine;
   const { network, options } = attributes;
 
@@ -68,7 +64,7 @@ function runOptions(blueprint: Blueprint, host: Host, mounts: readonly Mount[]):
   return words.map((word) => (word === undefined ? "" : ` ${word}`)).join("");
 }
 
-function mountsOf({ bundle, hasContent }: Blueprint, host: Host): Mount[] {
+function mountsOf({ bundle, hasContent }: Blueprint, host: ReplicaHost): Mount[] {
   const mappings = childrenNamed(childNamed(bundle, "storage"), "storage-mapping");
   const mounts = flatMap(mappings, ({ attributes }): Mount[] => {
     const { "source-dir": shared, "source-dir-root": root, "target-dir": target, options } = attributes;
@@ -84,7 +80,7 @@ function mountsOf({ bundle, hasContent }: Blueprint, host: Host): Mount[] {
   return mounts.some(({ target }) => target === LOG_DIRECTORY) ? [...mounts, key] : [...mounts, key, logs];
 }
 
-function publishedPorts({ bundle, engine, network, hasContent }: Blueprint, { ip }: Host): string[] {
+function publishedPorts({ bundle, engine, network, hasContent }: Blueprint, { ip }: ReplicaHost): string[] {
   if (ip === undefined && engine.attributes["network"] === "host") return [];
 
   const mappings = childrenNamed(childNamed(bundle, "network"), "port-mapping").flatMap(({ attributes }) => {
@@ -101,7 +97,7 @@ function hostEntries({ network, hosts }: Blueprint): string {
   if (network["ip-range-start"] === undefined) return "";
 
   const addsHost = parseBoolean(network["add-host"]) ?? true;
-  const entry = ({ name, ip }: Host): string =>
+  const entry = ({ name, ip }: ReplicaHost): string =>
     addsHost ? ` --add-host=${name}:${ip}` : ` --hosts-entry=${ip}=${name}`;
   return hosts.map(entry).join("");
 }

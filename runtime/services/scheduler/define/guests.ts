@@ -1,6 +1,7 @@
 // Guest nodes: the connection that a machine's `remote-node` implies.
 
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { awaitsKey } from "../../../model/records/remote-access.ts";
 import type { Environment, Primitive } from "./definitions.ts";
 import { CONNECTION_AGENT, sketchedPrimitive } from "./primitive.ts";
 
@@ -11,7 +12,8 @@ export function guestConnectionOf(environment: Environment, machine: Primitive):
   // Only the machine's own attributes count: inherited ones would give several machines one name.
   const written = valuesOf(machine.element, "meta_attributes", environment.ruleInput);
   const id = written.get("remote-node");
-  if (id === undefined) return undefined;
+  // Without a key the connection would fail, and its failure would restart the machine.
+  if (id === undefined || awaitsKey(environment.configuration, id)) return undefined;
 
   const sketch = {
     id,

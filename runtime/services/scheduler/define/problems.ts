@@ -4,11 +4,10 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
-import { leadingInteger } from "../../../model/values/score.ts";
+import { leadingInteger, MAX_COUNT } from "../../../model/values/score.ts";
 import type { Problem } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
-import { MAX_COUNT } from "./settings.ts";
 
 export function errorIn(element: string, code: EventCode, text: string): Problem {
   return { severity: "error", code, element, text };

@@ -2,7 +2,7 @@
 
 import { FOLLOW_CARRIER } from "../../../model/records/carrier.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
-import { INFINITY, leadingInteger, parseScore } from "../../../model/values/score.ts";
+import { countOf, INFINITY, parseScore } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
 import type { Environment, Pool, Settings, Values } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
@@ -17,8 +17,6 @@ export interface Traits {
   readonly isRemote?: boolean;
 }
 
-/** The limit of validation, which also keeps a damaged CIB from exhausting memory. */
-export const MAX_COUNT = 10_000;
 const MULTIPLE_ACTIVE = ["stop_start", "stop_only", "block", "stop_unexpected"] as const;
 const REQUIREMENTS = ["nothing", "quorum", "fencing", "unfencing"] as const;
 
@@ -76,11 +74,6 @@ function requirementOf({ properties, usesUnfencing }: Environment, meta: Values,
   if (written !== undefined) return written;
   if (traits.isRemote === true) return "quorum";
   return usesUnfencing ? "unfencing" : "fencing";
-}
-
-/** A whole number that is not negative; 0 if it is malformed. */
-export function countOf(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : Math.min(Math.max(0, leadingInteger(text) ?? 0), MAX_COUNT);
 }
 
 /** `canBeUnique`: every agent inside takes parameters, and so can tell two copies on one node apart. */

@@ -5,6 +5,7 @@ import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { leadingInteger } from "../../../model/values/score.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
+import { isUnseen } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import type { Node } from "./state.ts";
 import type { NodeDraft } from "./survey.ts";
@@ -27,7 +28,7 @@ export function listNodes(definitions: Definitions, connections: readonly Primit
   for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
     const { id = "", uname = "" } = state.attributes;
     const identity = byId.get(id) ?? identities.get(uname.toLowerCase());
-    if (identity !== undefined) states.set(identity, state);
+    if (identity !== undefined && !isUnseen(state)) states.set(identity, state);
   }
   for (const identity of identities.values()) if (!states.has(identity)) states.set(identity, undefined);
 

@@ -30,7 +30,7 @@ const cib = parseXml(`<cib><configuration><crm_config/><nodes>
 test("nodes, sorted by name, with whether they participate", () => {
   assert.deepEqual(
     clusterNodes(cib).map(({ name, online }) => `${name} ${online}`),
-    ["n1 true", "n2 true", "n3 true", "n4 false"],
+    ["far false", "n1 true", "n2 true", "n3 true", "n4 false"],
   );
 });
 

@@ -6,6 +6,7 @@ import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../../runtime/kernel/messages.ts";
+import { type KeyChange, RemoteKeys } from "../../../../runtime/node/remote/keys.ts";
 import { SecretFiles } from "../../../../runtime/node/secrets/files.ts";
 import { SecretOperations } from "../../../../runtime/node/secrets/operations.ts";
 import { SecretReplica } from "../../../../runtime/node/secrets/replica.ts";
@@ -41,6 +42,7 @@ function threeNodes(t: TestContext) {
     log.cib = withVersion(cib, { ...versionOf(cib), epoch: versionOf(log.cib).epoch + 1 });
     for (const { host } of members()) Object.assign(host, { cib: log.cib, standing: standingOf(log.members, true) });
     for (const { replica } of members()) replica.changed();
+    for (const { keys } of members()) keys.changed();
   };
   const change = async ({ edits, base }: ChangeRequest): Promise<ChangeOutcome> => {
     await log.beforeCommit();
@@ -73,7 +75,8 @@ function threeNodes(t: TestContext) {
     });
     t.after(() => replica.close());
     const operations = new SecretOperations({ host, config: { nodes: NODES } });
-    return { id, failing, disk, host, started, replica, operations };
+    const keys = new RemoteKeys({ host, replica, operations });
+    return { id, failing, disk, host, started, replica, operations, keys };
   });
   const members = () => nodes.filter(({ id }) => log.members.includes(id));
 
@@ -206,4 +209,45 @@ test("a damaged file is ignored", async (t) => {
   for (const file of one.disk.names.values()) file.current = Buffer.from(`${file.current}`.replace("first", "fjrst"));
 
   assert.deepEqual(await valuesOn(one.disk), []);
+});
+
+test("members that need the key of a remote node at once get the same, and an absent one fetches it", async (t) => {
+  const { one, two, three, formView } = threeNodes(t);
+  formView(1, 2);
+
+  const [first, second] = await Promise.all([one.keys.ensure("r1", "test"), two.keys.ensure("r1", "test")]);
+  formView(1, 2, 3);
+
+  assert.equal(first.length, 32);
+  assert.deepEqual([second, await three.keys.get("r1")], [first, first]);
+  assert.notDeepEqual(await one.keys.ensure("r2", "test"), first);
+});
+
+test("the key of a remote node is no secret that a resource or an operator can name", async (t) => {
+  const { one } = threeNodes(t);
+  await one.keys.ensure("r1", "test");
+  one.started.set("db", { password: "secret:cluster:.remote.r1" });
+
+  assert.deepEqual(Object.keys(await one.replica.read(".remote.r1", "db")), ["problem"]);
+  assert.deepEqual(
+    (await one.operations.list()).secrets.map(({ name }) => name),
+    ["word"],
+  );
+  await assert.rejects(one.operations.delete({ who: "test", name: ".remote.r1", force: true }), { code: "not-found" });
+});
+
+test("every member learns of a replaced and of a revoked key, and erases it", async (t) => {
+  const { one, two } = threeNodes(t);
+  const changes: KeyChange[] = [];
+  two.keys.onChange((_node, change) => changes.push(change));
+
+  await one.keys.set("r1", Buffer.alloc(32, 1), "test");
+  await one.keys.set("r1", Buffer.alloc(32, 2), "test");
+  assert.deepEqual(await two.keys.get("r1"), Buffer.alloc(32, 2));
+  await one.keys.revoke("r1", "test");
+  await one.operations.list();
+
+  assert.deepEqual(changes, ["created", "replaced", "revoked"]);
+  assert.equal(await two.keys.get("r1"), undefined);
+  assert.deepEqual(await valuesOn(two.disk), []);
 });

@@ -9,7 +9,8 @@ import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import { Controller, type ControllerEffect } from "../../../../runtime/services/controller/controller.ts";
 import type { Scheduler, WantedVoters } from "../../../../runtime/services/controller/effects.ts";
 import type { ControllerInput } from "../../../../runtime/services/controller/inputs.ts";
-import type { Operation, OperationResult, PlanRequest } from "../../../../runtime/services/messages.ts";
+import type { PlanRequest } from "../../../../runtime/services/messages.ts";
+import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
 import type { ScheduleOptions } from "../../../../runtime/services/scheduler/result.ts";
 import type { GraphAction, Synapse } from "../../../../runtime/services/transition.ts";
 

@@ -9,7 +9,7 @@ import {
 } from "../../../../runtime/services/executor/executor.ts";
 import { ABORT_GRACE_MS } from "../../../../runtime/services/executor/resource-state.ts";
 import { READ_BACK_FIRST_MS } from "../../../../runtime/services/executor/run.ts";
-import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
+import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
 
 let count = 0;
 

@@ -8,7 +8,7 @@ import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";
 import { OperationRun, RELOAD_READ_BACK_MS } from "../../../../runtime/services/executor/run.ts";
-import type { Operation } from "../../../../runtime/services/messages.ts";
+import type { Operation } from "../../../../runtime/services/operation.ts";
 
 const TIMEOUT_MS = 20_000;
 const TYPO: AgentOutcome = { outcome: "error", code: "arguments", reason: "typo" };

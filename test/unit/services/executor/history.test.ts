@@ -6,7 +6,7 @@ import { childNamed, withAttributes, withChildren } from "../../../../runtime/ke
 import { RESTART_REQUESTED } from "../../../../runtime/model/edits/restart.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { isFailure, recordResult, withNotes } from "../../../../runtime/services/executor/history.ts";
-import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
+import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
 import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 const digest = ({ parameters, meta }: Operation): string => {

@@ -9,7 +9,7 @@ import {
   MAX_SLACK_MS,
   SLACK_SHARE,
 } from "../../../../runtime/services/executor/timetable.ts";
-import type { Operation } from "../../../../runtime/services/messages.ts";
+import type { Operation } from "../../../../runtime/services/operation.ts";
 
 const INTERVAL_MS = 10_000;
 const SLACK_MS = Math.min(INTERVAL_MS * SLACK_SHARE, MAX_SLACK_MS);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
@@ -233,4 +234,12 @@ test("neither a command nor the files leave the roster without votes", () => {
     [2, [voteless(1), { ...node(2), votes: 2 }]],
   ]);
   assert.equal(followFiles(roster, { cib: cibOf([1, 2]), members: [1, 2], files, expectedVotes: undefined }), roster);
+});
+
+test("a member cannot get the name of a remote node", () => {
+  const cib = parseXml(
+    '<cib><configuration><nodes/><resources><primitive id="far" class="ocf" provider="pacemaker" type="remote"/></resources></configuration></cib>',
+  );
+  assert.ok("refused" in add(REMOVED, "Far", 9, cib));
+  assert.ok(!("refused" in add(REMOVED, "near", 9, cib)));
 });

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
+import { remoteKeyName, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../golden/scheduler/cib-text.ts";
@@ -202,5 +204,30 @@ test("without fencing, a failed stop on a remote node still blocks when its conn
   assert.deepEqual(
     [...planOf(...lines, "ran app stop far 1").keys()].filter((call) => /^st/.test(call)),
     [],
+  );
+});
+
+/** The plans for a file of no cluster, for a cluster in which `far` has no key, and for one in which it has. */
+function plansByKey(...lines: readonly string[]): ReadonlyMap<string, Call>[] {
+  const keyless = cibFromLines([...lines, "property systole-voters=1:1"].join("\n"));
+  const record = { revision: "0".repeat(32), changedEpochMs: 0 };
+  const keyed = applyEdits(keyless, [secretRecordEdit(keyless, remoteKeyName("far"), record)]);
+  assert.ok(keyed.ok);
+  return [planOf(...lines), planOfCib(keyless), planOfCib(keyed.cib)];
+}
+
+test("an unseen remote node without a connection is fenced, unless it has no key of this cluster", () => {
+  const plans = plansByKey(...FENCED, "primitive far ocf:pacemaker:remote meta target-role=Stopped");
+  assert.deepEqual(
+    plans.map((plan) => plan.has("stonith far")),
+    [true, false, true],
+  );
+});
+
+test("in a cluster, a guest is connected only once it has a key", () => {
+  const plans = plansByKey("nodes n1", UNFENCED, "primitive vm meta remote-node=far");
+  assert.deepEqual(
+    plans.map((plan) => [...plan.keys()].some((call) => call.startsWith("start far "))),
+    [true, false, true],
   );
 });

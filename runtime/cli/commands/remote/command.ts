@@ -1,0 +1,25 @@
+// Defines the `systole remote` commands.
+
+import type { Command } from "commander";
+import { DEFAULT_REMOTE_CONFIG } from "../../../os/paths.ts";
+import type { CliIo } from "../../io.ts";
+import { commandGroup, verb } from "../../options.ts";
+
+function runVerb(io: CliIo): Command {
+  return verb("run", "run the daemon of a remote node in this process until it is stopped (SIGTERM)", [
+    `systole remote run ${DEFAULT_REMOTE_CONFIG}`,
+  ])
+    .argument("[config]", "its configuration, a JSON file", DEFAULT_REMOTE_CONFIG)
+    .action(async (file: string) => {
+      (await import("../../../os/processes/own-memory.ts")).saveMemory();
+      const { loadRemoteConfig } = await import("../../../remote/config.ts");
+      const { runRemote } = await import("../../../remote/run.ts");
+      io.exit(await runRemote(loadRemoteConfig(file)));
+    });
+}
+
+export function remoteCommand(io: CliIo): Command {
+  return commandGroup("remote", "machines that run services without being members: add, list and remove them", [
+    runVerb(io),
+  ]);
+}

@@ -1,0 +1,62 @@
+// Judges the remote and guest nodes of a cluster that is handed over. Neither cluster manager speaks to the other's daemon, so the new one could not probe
+// such a node, and would start its services a second time. Each must therefore be down, and stay down until it has the new daemon.
+
+import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { remoteKeyRecords } from "../../../model/records/cluster-secrets.ts";
+import { sameText } from "../../../model/values/text.ts";
+import { activeResources } from "../../../services/controller/status/history.ts";
+import { isInMembership } from "../../../services/scheduler/observe/membership.ts";
+import { configuredPrimitives } from "../source/primitives.ts";
+import { blocking, difference, type Finding } from "../types.ts";
+
+/** Bundles are judged as resources. */
+function machinesOf(cib: Element): RemoteNode[] {
+  return [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
+}
+
+/** The resource that keeps the node down while it is disabled. */
+function switchOf({ name, host }: RemoteNode): string {
+  return host ?? name;
+}
+
+/** Why the node may run services, now or before the handover is complete. */
+function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
+  const { id = node.name, in_ccm: membership } = findNodeState(cib, node.name)?.attributes ?? {};
+  const active = activeResources(cib, id);
+  if (active.length > 0) return `runs ${active.join(", ")}`;
+  if (isInMembership(membership)) return "is connected";
+
+  const role = configuredPrimitives(cib)
+    .find((one) => one.id === switchOf(node))
+    ?.meta.get("target-role");
+  return sameText(role, "Stopped") ? undefined : "may connect at any time";
+}
+
+export function remoteNodeFindings(cib: Element): Finding[] {
+  return machinesOf(cib).map((node) => {
+    const { name, kind } = node;
+    const start = kind === "guest" ? `start ${switchOf(node)}, ` : "";
+    const steps = `Install the package systole on it in place of pacemaker-remoted, and disable the unit pacemaker_remote. After the migration, ${start}run "systole remote invite ${name}", and on ${name} the command that it prints.`;
+
+    const obstacle = obstacleOf(cib, node);
+    if (obstacle === undefined) return difference("remote-node", `The ${kind} node ${name} stays offline. ${steps}`);
+    const text = `The ${kind} node ${name} ${obstacle}. Systole cannot speak to pacemaker-remoted, and would start its services a second time. Move them away first: pcs resource disable ${switchOf(node)}. ${steps}`;
+    return blocking("remote-node-active", text);
+  });
+}
+
+export function remoteNodeBackFindings(cib: Element): Finding[] {
+  return machinesOf(cib).map((node) => {
+    const { name, kind } = node;
+    const obstacle = obstacleOf(cib, node) ?? (remoteKeyRecords(cib).has(name) ? "still has its key" : undefined);
+    if (obstacle === undefined) {
+      const fence = kind === "remote" ? " With startup-fencing, Pacemaker fences it, because it has not seen it." : "";
+      const text = `The ${kind} node ${name} stays offline. Set up pacemaker-remoted on it, and then enable ${switchOf(node)}.${fence}`;
+      return difference("remote-node", text);
+    }
+    const text = `The ${kind} node ${name} ${obstacle}. Pacemaker cannot speak to its daemon, and would start its services a second time. Run "systole resource stop ${switchOf(node)}" and "systole remote revoke ${name}" first.`;
+    return blocking("remote-node-active", text);
+  });
+}

@@ -1,0 +1,124 @@
+// The nodes that are no members: remote nodes, guest nodes and the replicas of bundles. Resources define them, so they need no entry in <nodes>.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { flatMap } from "../../kernel/objects.ts";
+import { isTrue } from "../values/text.ts";
+import { valuesOf } from "./attribute-sets.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
+import { lastWritten } from "./moment.ts";
+import { engineOf, replicaHosts } from "./replicas.ts";
+import { agentOf, type ConfiguredResource, primitivesOf, readParameters, readResource } from "./resources.ts";
+import { configuredNodes } from "./sections.ts";
+
+export const REMOTE_AGENT = "ocf:pacemaker:remote";
+export const DEFAULT_REMOTE_PORT = 3121;
+
+export interface RemoteNode {
+  /** Also its id, and the id of its connection resource. */
+  readonly name: string;
+  readonly kind: "remote" | "guest" | "bundle";
+  /** Undefined for a replica without an address of its own: it is reached at the node that runs its container. */
+  readonly server: string | undefined;
+  readonly port: number;
+  /** The resource that runs a guest's machine or a replica's container. Stopping it fences the node. */
+  readonly host?: string;
+  /** The bundle of a replica. */
+  readonly bundle?: string;
+}
+
+/** The configured remote, guest and bundle nodes by name, in configuration order. */
+export const remoteNodesIn = cachedPerConfiguration((configuration): ReadonlyMap<string, RemoteNode> => {
+  const resources = childNamed(configuration.element, "resources")?.children ?? [];
+  const hasTemplate = resources.some((one) => one.name === "template" && mayDefineNode(one));
+  const candidates = resources.filter((one) => one.name !== "template" && (hasTemplate || mayDefineNode(one)));
+
+  const nodes = new Map<string, RemoteNode>();
+  for (const node of flatMap(candidates, (one) => nodesOf(configuration, readResource(configuration, one)))) {
+    if (node.name !== "" && !nodes.has(node.name)) nodes.set(node.name, node);
+  }
+  return nodes;
+});
+
+/** `remoteNodesIn` for callers without a clock. */
+export function remoteNodes(cib: Element): ReadonlyMap<string, RemoteNode> {
+  return remoteNodesIn(configurationAt(cib, lastWritten(cib)));
+}
+
+/** As the coordinator has recorded it. */
+export function isConnected(cib: Element, name: string): boolean {
+  return isTrue(childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["in_ccm"]);
+}
+
+/** The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute. */
+export function memberEntries(cib: Element): Element[] {
+  return configuredNodes(cib).filter(({ attributes: { type } }) => type !== "remote" && type !== "ping");
+}
+
+const suspects = new WeakMap<Element, boolean>();
+
+/** Spares the reading of thousands of resources after each change of the configuration. */
+function mayDefineNode(resource: Element): boolean {
+  const mentions = ({ name, attributes, children }: Element): boolean =>
+    name === "bundle" ||
+    attributes["type"] === "remote" ||
+    attributes["name"] === "remote-node" ||
+    attributes["id-ref"] !== undefined ||
+    children.some(mentions);
+
+  const result = suspects.get(resource) ?? mentions(resource);
+  suspects.set(resource, result);
+  return result;
+}
+
+function nodesOf(configuration: Configuration, resource: ConfiguredResource): RemoteNode[] {
+  const { name } = resource.config;
+  if (name === "bundle") return replicaNodes(resource);
+
+  // The instances of a clone would share one name.
+  if (name !== "primitive" && name !== "group") return [];
+  return flatMap(primitivesOf(resource), (primitive) =>
+    agentOf(primitive) === REMOTE_AGENT ? [connectedNode(configuration, primitive)] : guestOf(configuration, primitive),
+  );
+}
+
+function connectedNode({ input }: Configuration, connection: ConfiguredResource): RemoteNode {
+  const { id: name, meta } = connection;
+  const parameters = readParameters(connection, input);
+  const server = parameters.get("server") ?? parameters.get("addr") ?? name;
+  const endpoint = { name, server, port: portOf(parameters.get("port")) };
+
+  const host = meta.get("container");
+  return host === undefined || host === name ? { ...endpoint, kind: "remote" } : { ...endpoint, kind: "guest", host };
+}
+
+function guestOf({ input }: Configuration, machine: ConfiguredResource): RemoteNode[] {
+  // Only the machine's own attributes count: inherited ones would give several machines one name.
+  const meta = valuesOf(machine.config, "meta_attributes", input);
+  const name = meta.get("remote-node");
+  if (name === undefined) return [];
+
+  const server = meta.get("remote-addr") ?? name;
+  return [{ name, kind: "guest", server, port: portOf(meta.get("remote-port")), host: machine.id }];
+}
+
+function replicaNodes({ id: bundle, config, children }: ConfiguredResource): RemoteNode[] {
+  const engine = engineOf(config);
+  const network = childNamed(config, "network")?.attributes ?? {};
+  const isReachable = (network["ip-range-start"] ?? network["control-port"]) !== undefined;
+  if (engine?.attributes["image"] === undefined || children.length === 0 || !isReachable) return [];
+
+  const port = portOf(network["control-port"]);
+  return replicaHosts(config, engine).map(({ name, ip, container }) => ({
+    name,
+    kind: "bundle",
+    server: ip,
+    port,
+    host: container,
+    bundle,
+  }));
+}
+
+function portOf(text: string | undefined): number {
+  const port = Number(text);
+  return Number.isInteger(port) && port > 0 && port < 65_536 ? port : DEFAULT_REMOTE_PORT;
+}

@@ -1,0 +1,192 @@
+// The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the scheduler.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given, groupBy } from "../../kernel/objects.ts";
+import { REMOTE_AGENT, type RemoteNode } from "../cib/remote-nodes.ts";
+import { awaitsKey } from "../records/remote-access.ts";
+import { isTrue } from "../values/text.ts";
+import type { Configured } from "./configured.ts";
+import type { ResourceOnNode } from "./history.ts";
+import { INCARNATION, type NodeFacts } from "./nodes.ts";
+import type { ConnectionStatus, NodeState, NodeStatus, ResourceStatus } from "./schema.ts";
+
+export interface RemoteContext {
+  readonly remotes: ReadonlyMap<string, RemoteNode>;
+  readonly configuration: Element;
+  readonly configured: Configured;
+  readonly fencing: boolean;
+  readonly isClusterInMaintenance: boolean;
+}
+
+interface Evidence extends RemoteContext {
+  readonly byResource: ReadonlyMap<string, readonly ResourceOnNode[]>;
+  readonly byNode: ReadonlyMap<string, readonly ResourceOnNode[]>;
+  /** The nodes that are judged so far. */
+  readonly judged: Map<string, NodeFacts>;
+}
+
+interface Verdict extends Pick<NodeFacts, "leftRunning"> {
+  readonly state: NodeState;
+  readonly connection: ConnectionStatus["state"];
+  readonly reason?: string;
+}
+
+/** A guest's machine may run on a remote node, and a bundle's container on either. */
+const HOSTS_FIRST = ["remote", "guest", "bundle"];
+
+export function isRemote({ kind }: Pick<NodeStatus, "kind">): boolean {
+  return kind === "remote" || kind === "guest";
+}
+
+/** A connection is no service: its state is that of its node. */
+export function isConnection({ agent, orphan }: ResourceStatus): boolean {
+  return agent === REMOTE_AGENT && !orphan;
+}
+
+/** An operator has stopped or deleted its connection or its host. */
+export function isDisabledNode({ connection }: NodeStatus): boolean {
+  return connection?.state === "disabled" || connection?.state === "deleted";
+}
+
+/** The members must be judged already. The histories of the nodes that are offline are dropped. */
+export function withRemoteStates(
+  nodes: readonly NodeFacts[],
+  histories: readonly ResourceOnNode[],
+  context: RemoteContext,
+): { readonly nodes: readonly NodeFacts[]; readonly histories: readonly ResourceOnNode[] } {
+  const remotes = nodes.filter(({ type }) => type === "remote");
+  if (remotes.length === 0) return { nodes, histories };
+
+  const judged = new Map(nodes.map((node) => [node.name, node]));
+  const [byResource, byNode] = [groupBy(histories, ({ base }) => base), groupBy(histories, ({ node }) => node)];
+  const rank = ({ name }: NodeFacts): number => HOSTS_FIRST.indexOf(context.remotes.get(name)?.kind ?? "remote");
+  for (const node of remotes.sort((one, other) => rank(one) - rank(other)))
+    judged.set(node.name, judge(node, { ...context, byResource, byNode, judged }));
+
+  const isGone = (node: NodeFacts | undefined): boolean =>
+    node?.type === "remote" && node.state === "offline" && node.leftRunning === undefined;
+  return {
+    nodes: nodes.map((node) => (node.type === "remote" ? (judged.get(node.name) ?? node) : node)),
+    histories: histories.filter(({ node }) => !isGone(judged.get(node))),
+  };
+}
+
+function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
+  const remote = evidence.remotes.get(node.name);
+  const host = remote?.host;
+  const { connection: state, ...verdict } =
+    host === undefined ? judgeRemote(node, evidence) : judgeGuest(node, host, evidence);
+
+  const connection = {
+    state,
+    ...given({
+      owner: state === "connected" ? activeOf(node.name, evidence)[0]?.node : undefined,
+      server: remote?.server,
+      port: remote?.port,
+      host,
+      hostNode: host === undefined ? undefined : activeOf(host, evidence)[0]?.node,
+      bundle: remote?.bundle,
+    }),
+  };
+  return { ...node, ...verdict, connection };
+}
+
+function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
+  const connections = evidence.byResource.get(node.name) ?? [];
+  const isManaged = managed(node.name, evidence);
+  const isFenced = Number(node.nodeState?.attributes["node_fenced"]) > 0;
+  const failed = connections.filter(({ activity }) => activity.failed);
+  const isBroken = failed.some(({ failedOperations }) => failedOperations.some(breaksConnection));
+  const isAttached = activeOf(node.name, evidence).some((one) => isReachable(one.node, evidence));
+  if (isAttached && !isBroken) return connected(node, evidence);
+  if (isFenced) return absent(node, "fenced", evidence);
+
+  const resources = servicesOn(node, evidence);
+  if (resources > 0 && (!isManaged || isTrue(node.attributes.get("maintenance"))))
+    return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade: false } };
+
+  // The failed connection may have been stopped since.
+  const hasBroken = node.state === "offline" && connections.some((one) => one.failedOperations.some(breaksConnection));
+  if (isBroken || ((failed.length > 0 || hasBroken) && resources > 0)) {
+    const reason = "its connection was lost, and it is not confirmed off";
+    return evidence.fencing && isManaged
+      ? { state: "unclean", connection: "lost", reason }
+      : { state: "offline", connection: "lost" };
+  }
+
+  // Its services run on while no member holds the connection.
+  if (resources > 0 || activeOf(node.name, evidence).length > 0)
+    return { state: "pending", connection: "reconnecting", reason: "no member holds its connection at the moment" };
+  return absent(node, failed.length > 0 ? "unreachable" : "stopped", evidence);
+}
+
+function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict {
+  const isDown = (id: string): boolean =>
+    (evidence.byResource.get(id) ?? []).some(
+      ({ activity, node: on }) =>
+        activity.failed || (activity.role !== "Stopped" && evidence.judged.get(on)?.state === "unclean"),
+    );
+  const runs = activeOf(host, evidence).length > 0;
+
+  if (isDown(host) || isDown(node.name)) {
+    const reason = isDown(host) ? `${host} has failed, or its node is lost` : "its connection was lost";
+    const isInDoubt = servicesOn(node, evidence) > 0 && managed(host, evidence);
+    if (isInDoubt) return { state: "unclean", connection: "lost", reason };
+    return absent(node, runs ? "unreachable" : "stopped", evidence);
+  }
+
+  if (!runs) return absent(node, "stopped", evidence);
+  if (activeOf(node.name, evidence).length > 0) return connected(node, evidence);
+  if (hasNoKey(node, evidence)) return absent(node, "stopped", evidence);
+  return { state: "pending", connection: "connecting", reason: `${host} runs, but no member is connected yet` };
+}
+
+/** A connection that could not be made has started nothing. */
+function breaksConnection({ operation }: ResourceOnNode["failedOperations"][number]): boolean {
+  return operation !== "start" && operation !== "probe";
+}
+
+function connected(node: NodeFacts, evidence: Evidence): Verdict {
+  const isLeaving = Number(node.attributes.get("shutdown")) > 0 || isDisabled(node, evidence);
+  return { state: isLeaving ? "shutting-down" : "online", connection: "connected" };
+}
+
+function absent(node: NodeFacts, cause: "fenced" | "unreachable" | "stopped", evidence: Evidence): Verdict {
+  if (!evidence.remotes.has(node.name)) return { state: "offline", connection: "deleted" };
+  if (isDisabled(node, evidence)) return { state: "offline", connection: "disabled" };
+
+  if (hasNoKey(node, evidence)) return { state: "offline", connection: "not-joined" };
+
+  const isNew = cause === "unreachable" && node.nodeState?.attributes[INCARNATION] === undefined;
+  return { state: "offline", connection: isNew ? "never-connected" : cause };
+}
+
+function hasNoKey({ name }: NodeFacts, { configuration, remotes }: Evidence): boolean {
+  return remotes.get(name)?.kind !== "bundle" && awaitsKey(configuration, name);
+}
+
+function isDisabled({ name }: NodeFacts, { remotes, configured }: Evidence): boolean {
+  const { host = name, bundle } = remotes.get(name) ?? {};
+  if (bundle !== undefined) return configured.tree.some(({ id, disabled }) => id === bundle && disabled);
+  return configured.primitives.get(host)?.isDisabled === true;
+}
+
+function managed(resource: string, { configured, isClusterInMaintenance }: Evidence): boolean {
+  return !isClusterInMaintenance && configured.primitives.get(resource)?.isManaged !== false;
+}
+
+/** The instances that run and have not failed. */
+function activeOf(resource: string, { byResource }: Evidence): ResourceOnNode[] {
+  return (byResource.get(resource) ?? []).filter(
+    ({ activity: { role, failed, pending } }) => role !== "Stopped" && !failed && pending !== "starting",
+  );
+}
+
+function isReachable(member: string, { judged }: Evidence): boolean {
+  const state = judged.get(member)?.state;
+  return state === "online" || state === "shutting-down";
+}
+
+function servicesOn({ name }: NodeFacts, { byNode }: Evidence): number {
+  return (byNode.get(name) ?? []).filter(({ activity }) => activity.role !== "Stopped").length;
+}

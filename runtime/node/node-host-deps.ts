@@ -1,0 +1,39 @@
+// What the host of a node is made from, and how it ends.
+
+import type { NodeId } from "../kernel/membership/view.ts";
+import type { PluginHost } from "../plugin-host/contracts.ts";
+import type { NodeMachine } from "../services/node.ts";
+import type { LinkEffect } from "../services/remote/contract.ts";
+import type { NodeSettings } from "./config/node-settings.ts";
+import type { NodeEventsDeps } from "./events/node-events.ts";
+import type { NetworkLink } from "./network/worker-link.ts";
+import type { Planner } from "./planner/planner.ts";
+import type { RpcServiceDeps } from "./rpc/services.ts";
+import type { Store } from "./store/store.ts";
+import type { TicketFile } from "./store/ticket-file.ts";
+
+export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
+  readonly machine: NodeMachine;
+  readonly network: NetworkLink;
+  readonly store: Store;
+  readonly ticketFile: Pick<TicketFile, "save" | "flush">;
+  readonly plugins: PluginHost;
+  readonly planner: Planner;
+  readonly version: string;
+  readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
+  readonly self: NodeId;
+  readonly mainSilenceMs: number;
+  readonly preflightAgeMs: () => number;
+  readonly performLinkEffect: (effect: LinkEffect) => void;
+  /** Called once everything here has stopped. The process must exit with this code. */
+  readonly onEnd: (end: NodeEnd) => void;
+}
+
+export interface NodeEnd {
+  readonly code: number;
+  readonly text: string;
+  /** Also kill the processes that the node has started. */
+  readonly withServices: boolean;
+  /** The process goes on with a new incarnation instead of exiting. */
+  readonly restarts?: boolean;
+}

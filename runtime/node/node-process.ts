@@ -1,0 +1,95 @@
+// Prepares the process of a node or of a remote node's daemon for running services, and ends it at a bug.
+
+import { writeSync } from "node:fs";
+import { EXIT, errorText, systemCode } from "../os/errors.ts";
+import { openFileHelper } from "../os/files/helper-process.ts";
+import { Mounts } from "../os/files/mounts.ts";
+import { isolateForeignFiles } from "../os/files/resource-files.ts";
+import type { ProcessLog } from "../os/log.ts";
+import { exitImmediately, nativeProblem } from "../os/native.ts";
+import { adoptOrphans } from "../os/orphans.ts";
+import { watchMarks } from "../os/processes/lost-marks.ts";
+import { claimNode } from "../os/processes/marks.ts";
+import { SpawnerProcess } from "../os/programs/spawner/spawner-process.ts";
+import { resourceStarts } from "../os/programs/spawner/start-queue.ts";
+import { prepareControlGroups } from "../plugin-host/mod.ts";
+import { isDelegated } from "./diagnostics/own-unit.ts";
+
+/** Exit codes after a forced stop: 128 plus the signal number, as in shells. */
+export const STOP_SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
+
+/** Time for files and sockets to close before the exit. */
+const CLOSE_TIMEOUT_MS = 2_000;
+
+const POWER_DOMAIN = "SYSTOLE_POWER_DOMAIN";
+
+/** Processes that agents start inherit this node's power domain, if any; see plugins/fence/process-power.ts. */
+export function childEnvironment(): Readonly<Record<string, string>> {
+  const domain = process.env[POWER_DOMAIN];
+  return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
+}
+
+/** Call first. */
+export function guardStart(): void {
+  // Whatever the reason for the exit, another thread may be inside a native library.
+  process.on("exit", exitImmediately);
+  process.on("uncaughtExceptionMonitor", reportFailedStart);
+}
+
+/** Call before the start, which already looks at the log files of running services. Returns a function to call after it. */
+export async function prepareProcess(stateDirectory: string): Promise<(log: ProcessLog) => void> {
+  claimNode(stateDirectory);
+  adoptOrphans();
+  watchMarks();
+  await prepareControlGroups(isDelegated);
+
+  let opened: ProcessLog | undefined;
+  const callHelper = openFileHelper((text) => opened?.write("warn", text, { code: "file-helper" }));
+  isolateForeignFiles({ mounts: new Mounts(["/", "/usr", process.execPath, stateDirectory]), callHelper });
+
+  return (log) => {
+    opened = log;
+    handleBugs(log);
+    allowSpawner(log);
+  };
+}
+
+export async function closeInTime(close: () => Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
+  });
+  await Promise.race([close(), late]);
+  clearTimeout(timer);
+}
+
+export function exitForBug(log: ProcessLog, error: unknown): never {
+  const text = `${stackOf(error)} The node exits now, and its peers fence it. Please report this with the log.`;
+  log.writeLast("error", text, { code: "bug" });
+  process.exit(EXIT.bug);
+}
+
+/** The immediate exit comes before Node.js would print the error. */
+function reportFailedStart(error: unknown): void {
+  const cause = systemCode(error) === "" ? stackOf(error) : errorText(error);
+  writeSync(process.stderr.fd, `systole: The node cannot start: ${cause}\n`);
+}
+
+function stackOf(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : errorText(error);
+}
+
+function handleBugs(log: ProcessLog): void {
+  process.off("uncaughtExceptionMonitor", reportFailedStart);
+  process.on("uncaughtException", (error) => exitForBug(log, error));
+  process.on("unhandledRejection", (error) => exitForBug(log, error));
+}
+
+/** The spawner needs a native call to die with the node. */
+function allowSpawner(log: ProcessLog): void {
+  if (nativeProblem() !== undefined) return;
+  resourceStarts.useSpawner({
+    open: (onEnd) => new SpawnerProcess(onEnd),
+    onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),
+  });
+}

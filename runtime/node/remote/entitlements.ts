@@ -1,0 +1,110 @@
+// What a remote node may know and change: the secrets and records of the resources that may run on it, or that it has still to stop.
+// Nothing that the daemon reports widens this, or it could claim to run any resource.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { entriesOf, historiesOf, isFailureCopy } from "../../model/history/entries.ts";
+import { referencedSecret, secretReference } from "../../model/records/cluster-secrets.ts";
+import { isSecretReference, secretsInParameter } from "../../model/secrets.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { parametersOn } from "../../services/agent-requests.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import type { OwnerMessage } from "../../services/remote/contract.ts";
+import { remoteState } from "../../services/remote/node-state.ts";
+import { resourcesAllowedOn } from "./placement.ts";
+
+type CallMessage = Extract<OwnerMessage, { type: "call" }>;
+type Parameters = AgentCall["parameters"];
+
+/** The scheduler plans these only where it places a resource. */
+const PLACING_OPERATIONS: ReadonlySet<string> = new Set(["start", "migrate_from", "promote"]);
+/** The daemon cannot resolve it, and treats it like any secret that is missing. */
+const WITHHELD = secretReference("withheld");
+const NO_NAMES: ReadonlySet<string> = new Set();
+
+export interface EntitlementDeps {
+  readonly cib: () => Element;
+  /** Removes the secrets that the member knows. */
+  readonly redact: (text: string) => string;
+}
+
+export class Entitlements {
+  readonly #node: string;
+  readonly #deps: EntitlementDeps;
+  /** The instances that the cluster has placed there and not stopped since, each with the secrets that its calls have named. */
+  readonly #placed = new Map<string, Set<string>>();
+  /** The transition key of each instance's last stop. */
+  readonly #stops = new Map<string, string>();
+  /** Probes that lack a secret, by the id of the call. */
+  readonly #blindProbes = new Set<number>();
+
+  constructor(node: string, deps: EntitlementDeps) {
+    this.#node = node;
+    this.#deps = deps;
+    for (const history of historiesOf(remoteState(deps.cib(), node))) {
+      const isPlaced = entriesOf(history).some((one) => PLACING_OPERATIONS.has(one.operation) && !isFailureCopy(one));
+      if (isPlaced) this.#placed.set(history.attributes["id"] ?? "", new Set());
+    }
+  }
+
+  covers(instance: string): boolean {
+    return this.#placed.has(instance) || resourcesAllowedOn(this.#deps.cib(), this.#node).has(baseId(instance));
+  }
+
+  coversSecret(name: string, instance: string): boolean {
+    if (this.#placed.get(instance)?.has(name) === true) return true;
+    if (!this.covers(instance)) return false;
+    return secretsIn(parametersOn(this.#node, instance, this.#deps.cib(), momentNow()) ?? {}).includes(name);
+  }
+
+  /** Notes a call that is about to be sent. Returns it without the passwords that the node may not have. */
+  admit(message: CallMessage): CallMessage {
+    const { call, operation } = message;
+    const { id } = call.resource;
+    const isProbe = call.verb === "monitor" && call.intervalMs === 0 && call.isPartOfStart !== true;
+    if (operation?.action === "stop") this.#stops.set(id, operation.transitionKey);
+    else this.#stops.delete(id);
+
+    const isPlacing = call.isPartOfStart === true || PLACING_OPERATIONS.has(operation?.action ?? "");
+    if (isPlacing || (!isProbe && this.covers(id))) {
+      this.#placed.set(id, new Set([...(this.#placed.get(id) ?? []), ...secretsIn(call.parameters)]));
+      return message;
+    }
+
+    const parameters = this.#withoutPasswords(call.parameters);
+    if (secretsIn(parameters).length === 0 || this.covers(id)) return message;
+
+    if (isProbe) this.#blindProbes.add(call.id);
+    const withheld = { ...message, call: { ...call, parameters } };
+    if (operation === undefined) return withheld;
+    return { ...withheld, operation: { ...operation, parameters: this.#withoutPasswords(operation.parameters) } };
+  }
+
+  /**
+   * Without a start record, a probe that lacks a secret ends with "not installed", which counts as stopped. It would also keep the resource off the node after
+   * its ban is lifted.
+   */
+  outcomeOf(callId: number, outcome: AgentOutcome): AgentOutcome {
+    const isBlind = this.#blindProbes.delete(callId) && outcome.outcome === "error" && outcome.code === "not-installed";
+    return isBlind ? { outcome: "state", state: "stopped" } : outcome;
+  }
+
+  /** The result of an operation is committed. After a failed stop, the node is fenced or the resource is blocked. */
+  noted(instance: string, transitionKey: string): void {
+    if (this.#stops.get(instance) !== transitionKey) return;
+    this.#stops.delete(instance);
+    this.#placed.delete(instance);
+  }
+
+  #withoutPasswords(parameters: Parameters): Parameters {
+    const isPassword = (name: string, value: string): boolean =>
+      !isSecretReference(value) &&
+      (secretsInParameter(name, value, NO_NAMES).length > 0 || this.#deps.redact(value) !== value);
+    const entries = Object.entries(parameters);
+    return Object.fromEntries(entries.map(([name, value]) => [name, isPassword(name, value) ? WITHHELD : value]));
+  }
+}
+
+function secretsIn(parameters: Parameters): string[] {
+  return Object.values(parameters).flatMap((value) => referencedSecret(value) ?? []);
+}

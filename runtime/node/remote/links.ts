@@ -1,0 +1,124 @@
+// A member's links to remote nodes: performs the node machine's link effects, and returns what happens on the links as its inputs.
+
+import { daemonCodec, type FromDaemon, type FromOwner } from "../../protocol/remote/messages.ts";
+import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
+import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
+import type { KeyChange, RemoteKeys } from "./keys.ts";
+import { Link } from "./link.ts";
+import { RemoteSession, type SessionDeps } from "./session.ts";
+
+export interface RemoteLinksDeps extends SessionDeps {
+  readonly clusterName: string;
+  readonly keys: Pick<RemoteKeys, "get" | "onChange">;
+  readonly input: (input: LinkInput) => void;
+  readonly onBug: (error: unknown) => void;
+}
+
+interface Connection {
+  readonly node: string;
+  readonly dialling: AbortController;
+  link?: Link<FromDaemon, FromOwner>;
+  session?: RemoteSession;
+  /** Only then is the daemon served. */
+  isAttached: boolean;
+}
+
+export class RemoteLinks {
+  readonly #deps: RemoteLinksDeps;
+  readonly #connections = new Map<LinkId, Connection>();
+  readonly #stopWatching: () => void;
+
+  constructor(deps: RemoteLinksDeps) {
+    this.#deps = deps;
+    this.#stopWatching = deps.keys.onChange((node, change) => this.#keyChanged(node, change));
+  }
+
+  perform(effect: LinkEffect): void {
+    const connection = this.#connections.get(effect.link);
+    switch (effect.type) {
+      case "link-dial":
+        this.#dial(effect.link, effect.endpoint).catch(this.#deps.onBug);
+        break;
+      case "link-attached":
+        if (connection !== undefined) connection.isAttached = true;
+        connection?.session?.changed();
+        break;
+      case "link-send":
+        connection?.session?.send(effect.message);
+        break;
+      case "link-close":
+        this.#forget(effect.link);
+        break;
+    }
+  }
+
+  /** Call after each change of the CIB. */
+  changed(): void {
+    for (const { isAttached, session } of this.#connections.values()) if (isAttached) session?.changed();
+  }
+
+  /** Undefined if this member does not own the node. Rejects if the daemon fails or does not respond. */
+  async request<Method extends "output" | "proof">(
+    node: string,
+    method: Method,
+    params: LinkParams<Method>,
+    timeoutMs: number,
+  ): Promise<LinkResult<Method> | undefined> {
+    const connection = [...this.#connections.values()].findLast((one) => one.isAttached && one.node === node);
+    return await connection?.link?.request(method, params, timeoutMs);
+  }
+
+  close(): void {
+    this.#stopWatching();
+    for (const id of this.#connections.keys()) this.#forget(id);
+  }
+
+  async #dial(id: LinkId, endpoint: RemoteEndpoint): Promise<void> {
+    const { node } = endpoint;
+    const { keys, clusterName: cluster, input } = this.#deps;
+    const connection: Connection = { node, dialling: new AbortController(), isAttached: false };
+    const { signal } = connection.dialling;
+    this.#connections.set(id, connection);
+
+    // Most clusters have no remote nodes, and need not load TLS.
+    const [key, { dial }] = await Promise.all([keys.get(node), import("./tls.ts")]);
+    if (signal.aborted) return;
+    if (key === undefined) return this.#end(id, `the node has no key. Run "systole remote invite ${node}"`);
+
+    const socket = await dial(endpoint, { cluster, key }, signal);
+    if (typeof socket === "string") return this.#end(id, socket);
+    if (signal.aborted) return void socket.destroy();
+
+    const session = new RemoteSession(node, this.#deps, (message) => link.send(message));
+    const link: Link<FromDaemon, FromOwner> = new Link(socket, {
+      codec: daemonCodec,
+      handlers: () => (connection.isAttached ? session.handlers : {}),
+      onMessage: (received: FromDaemon) => {
+        const message = session.receive(received);
+        if (message !== undefined) input({ type: "link-message", link: id, message });
+      },
+      onClose: (reason) => this.#end(id, reason),
+    });
+    connection.link = link;
+    connection.session = session;
+    input({ type: "link-opened", link: id });
+  }
+
+  /** A machine writes its new key before the cluster has it. So the owner can dial again at once, which disturbs no service. */
+  #keyChanged(node: string, change: KeyChange): void {
+    if (change === "created") return;
+    for (const [id, connection] of [...this.#connections])
+      if (connection.node === node) this.#end(id, `the node's key was ${change}`);
+  }
+
+  #end(id: LinkId, reason: string): void {
+    if (this.#forget(id)) this.#deps.input({ type: "link-closed", link: id, reason });
+  }
+
+  #forget(id: LinkId): boolean {
+    const connection = this.#connections.get(id);
+    connection?.dialling.abort();
+    connection?.link?.close("this member has closed it");
+    return this.#connections.delete(id);
+  }
+}

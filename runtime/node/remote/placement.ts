@@ -1,0 +1,79 @@
+// Decides from the configuration alone which resources may run on which remote node. The status is left out, because a remote node writes its own.
+
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId, primitiveIds } from "../../model/cib/resources.ts";
+import { configSection, constraintsOf } from "../../model/cib/sections.ts";
+import { parameterNames } from "../../model/secrets.ts";
+import { INFINITY } from "../../model/values/score.ts";
+import { epochMs } from "../../os/clock.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { Cluster, Location } from "../../services/scheduler/compile/cluster.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
+
+/** The attributes that describe a node, and that no node can set. */
+const BUILT_IN = ["#uname", "#id", "#kind", "#cluster-name", "#site-name"];
+
+interface Placements {
+  readonly cluster: Cluster;
+  /** The constraints whose result can change while the configuration stays the same. */
+  readonly changing: ReadonlySet<string | undefined>;
+  readonly byNode: Map<string, ReadonlySet<string>>;
+}
+
+const known = new WeakMap<Element, Placements>();
+
+/** The ids of the primitives that the configuration does not keep off this node. */
+export function resourcesAllowedOn(cib: Element, node: string): ReadonlySet<string> {
+  const configuration = childNamed(cib, "configuration");
+  if (configuration === undefined) return new Set();
+
+  const placements = known.get(configuration) ?? readPlacements(withChildren(cib, [configuration]));
+  known.set(configuration, placements);
+  const allowed = placements.byNode.get(node) ?? allowedOn(cib, placements, node);
+  placements.byNode.set(node, allowed);
+  return allowed;
+}
+
+function readPlacements(cib: Element): Placements {
+  const nodes = configSection(cib, "nodes");
+  const fixed = new Set([...BUILT_IN, ...(nodes === undefined ? [] : parameterNames(nodes))]);
+  const isChanging = ({ name, attributes, children }: Element): boolean => {
+    const attribute = attributes["attribute"] ?? attributes["score-attribute"];
+    if (name === "date_expression" || (name === "rule" && "id-ref" in attributes)) return true;
+    return (attribute !== undefined && !fixed.has(attribute)) || children.some(isChanging);
+  };
+
+  const nowEpochSeconds = Math.floor(epochMs() / 1_000);
+  return {
+    cluster: readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone }),
+    changing: new Set(constraintsOf(cib).flatMap((one) => (isChanging(one) ? [one.attributes["id"]] : []))),
+    byNode: new Map(),
+  };
+}
+
+function allowedOn(cib: Element, { cluster, changing }: Placements, name: string): ReadonlySet<string> {
+  const bundles = configSection(cib, "resources")?.children.filter((one) => one.name === "bundle") ?? [];
+  const ownBundle = remoteNodes(cib).get(name)?.bundle;
+  if (ownBundle !== undefined)
+    return new Set(bundles.filter(({ attributes }) => attributes["id"] === ownBundle).flatMap(primitiveIds));
+
+  const node = cluster.nodes.find((one) => one.name === name);
+  if (node === undefined) return new Set();
+
+  const isFixed = ({ origin }: Location) => !changing.has(origin.constraint);
+  const bans = cluster.locations.filter(
+    (one) => isFixed(one) && one.role === undefined && one.scores.get(node) === -INFINITY,
+  );
+  const banned = new Set(bans.flatMap(({ subject }) => subject.rows.flat()));
+  const invitations = cluster.locations.filter((one) => !isFixed(one) || (one.scores.get(node) ?? -1) >= 0);
+  const invited = new Set(invitations.map(({ subject }) => subject.service));
+  const bundled = new Set(bundles.flatMap(primitiveIds));
+
+  const allowed = cluster.services
+    .filter((service) => cluster.definitions.properties.symmetric || invited.has(service))
+    .flatMap((service) => service.rows.flatMap((row) => row.instances))
+    .filter((instance) => !banned.has(instance) && !instance.primitive.isFenceDevice);
+  return new Set(allowed.map(({ id }) => baseId(id)).filter((id) => !bundled.has(id)));
+}

@@ -1,0 +1,176 @@
+// Serves one daemon while this member owns its node, and checks all that it sends: a remote machine is not trusted.
+
+import { checkRecordValue } from "../../../sdk/grants/record-value.ts";
+import { sanitizeMessage } from "../../kernel/cib/content.ts";
+import { EVENT_CODES, type EventCode } from "../../kernel/event-codes.ts";
+import { given } from "../../kernel/objects.ts";
+import { secretReference, setCommand } from "../../model/records/cluster-secrets.ts";
+import { secretsInParameter } from "../../model/secrets.ts";
+import { nowMs } from "../../os/clock.ts";
+import { isErrorCode } from "../../os/errors.ts";
+import type { ClusterView, FetchedBundle } from "../../plugin-host/contracts.ts";
+import type { EventMessage, FromDaemon, FromOwner } from "../../protocol/remote/messages.ts";
+import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
+import type { UntimedEvent } from "../../services/node-events.ts";
+import type { DaemonMessage, OwnerMessage, RemoteAttribute } from "../../services/remote/contract.ts";
+import { type EntitlementDeps, Entitlements } from "./entitlements.ts";
+import type { LinkHandlers } from "./link.ts";
+import { attributeRefusal } from "./own-attributes.ts";
+import { attributesOf, ViewPublisher } from "./view.ts";
+
+/** The daemon's own log has all of them. */
+export const EVENT_LIMIT = { count: 30, periodMs: 60_000 } as const;
+
+/** Those of a plugin host. With any other, a remote node could forge the record of a fence or a failover. */
+const PLUGIN_CODE = /^(?:plugins?-.*|permission-denied|not-sandboxed|secret-missing)$/;
+
+/** The remote node on whose behalf a tool runs. */
+export interface ToolCaller {
+  readonly node: string;
+  readonly entitlements: Pick<Entitlements, "covers">;
+}
+
+export interface SessionDeps extends EntitlementDeps {
+  readonly cluster: ClusterView;
+  readonly emit: (event: UntimedEvent) => void;
+  readonly secretValue: (name: string) => Promise<string | undefined>;
+  readonly bundle: (sha512: string) => Promise<FetchedBundle>;
+  readonly replaceRecord: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
+  readonly runTool: (params: LinkParams<"tool">, caller: ToolCaller) => Promise<LinkResult<"tool">>;
+}
+
+export class RemoteSession {
+  readonly handlers: LinkHandlers;
+  readonly #node: string;
+  readonly #deps: SessionDeps;
+  readonly #send: (message: FromOwner) => void;
+  readonly #entitlements: Entitlements;
+  readonly #view: ViewPublisher;
+  /** Those of the CIB, with the node's writes since. */
+  readonly #attributes: Map<string, string>;
+  #events = { endMs: 0, count: 0 };
+
+  constructor(node: string, deps: SessionDeps, send: (message: FromOwner) => void) {
+    this.#node = node;
+    this.#deps = deps;
+    this.#send = send;
+    this.#entitlements = new Entitlements(node, deps);
+    this.#view = new ViewPublisher(node, send);
+    this.#attributes = attributesOf(deps.cib(), node);
+    this.handlers = this.#createHandlers();
+  }
+
+  /** Call when the node is attached, and after each change of the CIB. */
+  changed(): void {
+    this.#view.changed(this.#deps.cib());
+  }
+
+  send(message: OwnerMessage): void {
+    if (message.type === "noted") this.#entitlements.noted(message.resource, message.transitionKey);
+    if (message.type !== "call") {
+      this.#send(message);
+      return;
+    }
+
+    // The machine may act on a change before its host has been told of it.
+    this.changed();
+    this.#view.beforeCall(this.#deps.cib(), message.call.resource.id);
+    this.#send(this.#entitlements.admit(message));
+  }
+
+  /** Returns the message as the node machine may see it, if at all. */
+  receive(message: FromDaemon): DaemonMessage | undefined {
+    switch (message.type) {
+      case "event":
+        this.#record(message);
+        return undefined;
+      case "attribute":
+        return this.#admitAttribute(message) ? message : undefined;
+      case "diagnosis":
+        return { ...message, text: this.#clean(message.text) };
+      case "outcome": {
+        const outcome = this.#entitlements.outcomeOf(message.id, message.outcome);
+        const { reason } = outcome;
+        return { ...message, outcome: reason === undefined ? outcome : { ...outcome, reason: this.#clean(reason) } };
+      }
+      default:
+        return message;
+    }
+  }
+
+  #clean(text: string): string {
+    return sanitizeMessage(this.#deps.redact(text));
+  }
+
+  #admitAttribute({ name, value }: RemoteAttribute): boolean {
+    const text = attributeRefusal(this.#attributes, name, value);
+    if (text !== undefined) this.#record({ kind: "denied", code: "permission-denied", severity: "warning", text });
+    else if (value === null) this.#attributes.delete(name);
+    else this.#attributes.set(name, value);
+    return text === undefined;
+  }
+
+  #record({ kind, code, severity, text, resource }: Omit<EventMessage, "type">): void {
+    const atMs = nowMs();
+    if (atMs >= this.#events.endMs) this.#events = { endMs: atMs + EVENT_LIMIT.periodMs, count: 0 };
+    this.#events.count += 1;
+    if (this.#events.count > EVENT_LIMIT.count) return;
+
+    const node = this.#node;
+    const rest = this.#events.count < EVENT_LIMIT.count ? "" : ` Further events of this minute are only in its log.`;
+    const subject = given({ node, resource: resource && sanitizeMessage(resource) });
+    this.#deps.emit({
+      kind,
+      code: eventCode(code),
+      severity,
+      text: `${node}: ${this.#clean(text)}${rest}`,
+      ...subject,
+    });
+  }
+
+  #refuse(what: string, resource: string): never {
+    throw new Error(`${resource} may not run on ${this.#node}, or does not use ${what}, so that node does not get it.`);
+  }
+
+  #requireRecord(resource: string): void {
+    if (!this.#entitlements.covers(resource)) this.#refuse("a shared record", resource);
+  }
+
+  #createHandlers(): LinkHandlers {
+    const { cluster, secretValue, bundle, replaceRecord, runTool } = this.#deps;
+    return {
+      nodes: () => ({ nodes: cluster.nodes() }),
+      instances: ({ resource }) => ({ instances: cluster.instances(resource) }),
+      attribute: ({ node, name }) => {
+        const value = cluster.attribute(node, name);
+        return value === undefined || secretsInParameter(name, value, new Set()).length > 0 ? {} : { value };
+      },
+      record: ({ resource }) => {
+        this.#requireRecord(resource);
+        return given({ value: cluster.record?.(resource) });
+      },
+      "replace-record": async ({ resource, expected, value }) => {
+        this.#requireRecord(resource);
+        checkRecordValue(value);
+        return { isReplaced: await replaceRecord(resource, expected, value) };
+      },
+      secret: async ({ name, resource }) => {
+        if (!this.#entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);
+        const secret = await secretValue(name);
+        if (secret === undefined) throw new Error(`${secretReference(name)} has no value. Run "${setCommand(name)}".`);
+        return { secret };
+      },
+      bundle: async ({ sha512 }) => {
+        const bytes = await bundle(sha512);
+        if (bytes === "fetching") throw new Error("The bundle has not arrived from the other members yet.");
+        return given({ bytes });
+      },
+      tool: (params) => runTool(params, { node: this.#node, entitlements: this.#entitlements }),
+    };
+  }
+}
+
+function eventCode(code: string): EventCode {
+  if (!PLUGIN_CODE.test(code)) return "plugin-report";
+  return isErrorCode(code) ? code : (EVENT_CODES.find((one) => one === code) ?? "plugin-report");
+}

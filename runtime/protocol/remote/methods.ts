@@ -1,0 +1,102 @@
+// The requests that a remote node's daemon and its owner make of each other.
+
+import type { Static, TObject, TProperties } from "typebox";
+import * as Type from "typebox";
+import { Compile, type Validator } from "typebox/schema";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
+import { id, text, value } from "../peer/kernel.ts";
+import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
+import type { Immutable } from "../peer/type-equality.ts";
+
+/** Of one remote node, so that it cannot fill the CIB. */
+export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
+
+const MAX_TOOL_WORDS = 256;
+
+const closed = { additionalProperties: false } as const;
+const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
+const optionalValue = { value: Type.Optional(value) };
+const write = { name: id, value: Type.Union([value, Type.Null()]) };
+
+/** Not a record: the names are chosen by users, and some are not valid as keys. */
+export const pairsSchema = Type.Array(Type.Object({ name: Type.String(), value: Type.String() }, closed));
+
+const METHODS = {
+  // Served by the owner.
+  nodes: {
+    params: {},
+    result: {
+      nodes: Type.Array(
+        Type.Object({
+          name: Type.String(),
+          online: Type.Boolean(),
+          remote: Type.Optional(Type.Literal(true)),
+          maintenance: Type.Optional(Type.Literal(true)),
+          lostAtMs: Type.Optional(Type.Number()),
+        }),
+      ),
+    },
+  },
+  instances: {
+    params: { resource },
+    result: {
+      instances: Type.Array(
+        Type.Object({ instance: Type.String(), node: Type.String(), role: Type.Enum(["running", "promoted"]) }),
+      ),
+    },
+  },
+  attribute: { params: { node: Type.String({ maxLength: CIB_LIMITS.idCharacters }), name: id }, result: optionalValue },
+  record: { params: { resource }, result: optionalValue },
+  "replace-record": {
+    params: { resource, expected: Type.Optional(value), value },
+    result: { isReplaced: Type.Boolean() },
+  },
+  secret: { params: { name: id, resource }, result: { secret: Type.String() } },
+  bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) } },
+  /** One of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself, and names those that are `pending`. */
+  tool: {
+    params: {
+      name: id,
+      args: Type.Array(value, { maxItems: MAX_TOOL_WORDS }),
+      resource: Type.Optional(resource),
+      pending: Type.Array(Type.Object(write, closed), { maxItems: ATTRIBUTE_LIMITS.count }),
+    },
+    result: {
+      /** Absent if the call needs a process of its own. */
+      code: Type.Optional(Type.Integer()),
+      out: Type.String(),
+      err: Type.String(),
+      writes: Type.Array(Type.Object({ ...write, dampeningMs: Type.Number({ minimum: 0 }) }, closed)),
+    },
+  },
+
+  // Served by the daemon.
+  output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
+  proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
+} satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
+
+export type LinkMethod = keyof typeof METHODS;
+export type LinkParams<Method extends LinkMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["params"]>>>;
+export type LinkResult<Method extends LinkMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["result"]>>>;
+
+export function isLinkMethod(name: string): name is LinkMethod {
+  return Object.hasOwn(METHODS, name);
+}
+
+const validators = new Map<TProperties, Validator>();
+
+/** Compiled on first use. */
+function fits(members: TProperties, checked: unknown): boolean {
+  const validator = validators.get(members) ?? Compile(Type.Object(members, closed));
+  validators.set(members, validator);
+  return validator.Check(checked);
+}
+
+export function isLinkParams<Method extends LinkMethod>(method: Method, params: unknown): params is LinkParams<Method> {
+  return fits(METHODS[method].params, params);
+}
+
+export function isLinkResult<Method extends LinkMethod>(method: Method, result: unknown): result is LinkResult<Method> {
+  return fits(METHODS[method].result, result);
+}

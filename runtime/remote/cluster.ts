@@ -1,0 +1,122 @@
+// The cluster as the plugin host of a remote node sees it: what the owner has sent, and requests to the owner for the rest.
+
+import { type Element, element } from "../kernel/cib/element.ts";
+import { given } from "../kernel/objects.ts";
+import { UnansweredError } from "../node/remote/link.ts";
+import { nowMs } from "../os/clock.ts";
+import { errorText } from "../os/errors.ts";
+import type { ClusterReader, SecretLookup } from "../plugin-host/contracts.ts";
+import type { ViewMessage } from "../protocol/remote/messages.ts";
+import type { RemoteAttribute } from "../services/remote/contract.ts";
+import { REPLACE_TIMEOUT_MS } from "../services/shared-records.ts";
+import type { Owner } from "./owner.ts";
+
+/** A write that the CIB does not show by then was refused or overwritten. */
+const PENDING_MS = 30_000;
+/** After this, a call uses the last value of a secret. A stop must not time out because the owner is changing. */
+const SECRET_TIMEOUT_MS = 2_000;
+/** For the round trip. The SDK promises an answer within 5 s. */
+const TRANSIT_MS = 400;
+
+type Pairs = readonly { readonly name: string; readonly value: string }[];
+
+/** A CIB that has nothing but these entries of the plugin lock. */
+export function lockCib(lock: Pairs): Element {
+  const pairs = lock.map(({ name, value }) => element("nvpair", { id: name, name, value }));
+  const properties = element("crm_config", {}, [element("cluster_property_set", { id: "lock" }, pairs)]);
+  return element("cib", {}, [element("configuration", {}, [properties])]);
+}
+
+export class RemoteCluster implements ClusterReader {
+  readonly #node: string;
+  readonly #owner: Pick<Owner, "request">;
+  #attributes = new Map<string, string>();
+  readonly #pending = new Map<string, { readonly value: string | null; readonly untilMs: number }>();
+  readonly #operationParameters = new Map<string, ReadonlySet<string>>();
+  /** The last values, by resource and name. They are never written to the disk. */
+  readonly #secrets = new Map<string, Map<string, string>>();
+
+  constructor(node: string, owner: Pick<Owner, "request">) {
+    this.#node = node;
+    this.#owner = owner;
+  }
+
+  ownerChanged(): void {
+    this.#operationParameters.clear();
+  }
+
+  update(message: Exclude<ViewMessage, { type: "plugins" }>): void {
+    if (message.type === "operation-parameters") {
+      this.#operationParameters.set(message.resource, new Set(message.names));
+      return;
+    }
+
+    this.#attributes = new Map(message.attributes.map(({ name, value }) => [name, value]));
+    for (const [name, { value }] of this.#pending)
+      if ((this.#attributes.get(name) ?? null) === value) this.#pending.delete(name);
+  }
+
+  noteWrite({ name, value, dampeningMs }: RemoteAttribute): void {
+    this.#pending.set(name, { value, untilMs: nowMs() + dampeningMs + PENDING_MS });
+  }
+
+  /** The writes that the CIB may not show yet. */
+  pendingWrites(): { readonly name: string; readonly value: string | null }[] {
+    for (const [name, { untilMs }] of this.#pending) if (untilMs <= nowMs()) this.#pending.delete(name);
+    return [...this.#pending].map(([name, { value }]) => ({ name, value }));
+  }
+
+  /** Those of the CIB. */
+  get attributes(): ReadonlyMap<string, string> {
+    return this.#attributes;
+  }
+
+  async nodes() {
+    return (await this.#owner.request("nodes", {})).nodes;
+  }
+
+  async instances(resource: string) {
+    return (await this.#owner.request("instances", { resource })).instances;
+  }
+
+  attribute(node: string, name: string) {
+    if (node === this.#node) return this.#attributes.get(name);
+    return this.#owner.request("attribute", { node, name }).then(({ value }) => value);
+  }
+
+  async record(resource: string) {
+    return (await this.#owner.request("record", { resource })).value;
+  }
+
+  operationParameters(resource: string): ReadonlySet<string> {
+    return this.#operationParameters.get(resource) ?? new Set();
+  }
+
+  async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
+    const params = { resource, value, ...given({ expected }) };
+    const options = { timeoutMs: REPLACE_TIMEOUT_MS + TRANSIT_MS, isUnrepeatable: true } as const;
+    try {
+      return (await this.#owner.request("replace-record", params, options)).isReplaced;
+    } catch (error) {
+      if (!(error instanceof UnansweredError)) throw error;
+      throw new Error(`The shared record of ${resource} may not have been written. ${error.message}`);
+    }
+  }
+
+  async readSecret(name: string, resource: string): Promise<SecretLookup> {
+    const last = this.#secrets.get(resource)?.get(name);
+    const options = last === undefined ? {} : { timeoutMs: SECRET_TIMEOUT_MS };
+    try {
+      const { secret } = await this.#owner.request("secret", { name, resource }, options);
+      this.#secrets.set(resource, (this.#secrets.get(resource) ?? new Map<string, string>()).set(name, secret));
+      return { secret };
+    } catch (error) {
+      return error instanceof UnansweredError && last !== undefined ? { secret: last } : { problem: errorText(error) };
+    }
+  }
+
+  /** Erases the secrets of a resource, unless it may still run. */
+  forgetSecrets(resource: string, mayRun: () => boolean): void {
+    if (this.#secrets.has(resource) && !mayRun()) this.#secrets.delete(resource);
+  }
+}

@@ -1,0 +1,54 @@
+// Keeps the owner and its epoch on the disk, so that a former owner is still rejected after a restart of the daemon.
+
+import { open, readFile, rename } from "node:fs/promises";
+import { join } from "node:path";
+import * as Type from "typebox";
+import { Check } from "typebox/schema";
+import { concurrencyLimit } from "../os/concurrency.ts";
+import { errorText, systemCode } from "../os/errors.ts";
+import { count, id } from "../protocol/peer/kernel.ts";
+import type { Ownership } from "../services/remote/contract.ts";
+
+const ownershipSchema = Type.Object({ epoch: count, owner: id });
+
+export class OwnershipFile {
+  readonly #directory: string;
+  readonly #path: string;
+  readonly #inOrder = concurrencyLimit(1);
+
+  constructor(stateDirectory: string) {
+    this.#directory = stateDirectory;
+    this.#path = join(stateDirectory, "owner.json");
+  }
+
+  /** A damaged file counts as none: the daemon must start, or its services could not be stopped. */
+  async load(warn: (text: string) => void): Promise<Ownership | undefined> {
+    try {
+      const saved: unknown = JSON.parse(await readFile(this.#path, "utf8"));
+      if (Check(ownershipSchema, saved)) return { epoch: saved.epoch, owner: saved.owner };
+      throw new Error("it names no owner");
+    } catch (error) {
+      if (systemCode(error) !== "ENOENT")
+        warn(`${this.#path} cannot be read (${errorText(error)}), so the first member that connects is accepted.`);
+      return undefined;
+    }
+  }
+
+  /** Resolves with the problem, if any. Asynchronous, because a slow disk must not hold up the running calls. */
+  save(ownership: Ownership): Promise<string | undefined> {
+    return this.#inOrder(() => this.#write(`${JSON.stringify(ownership)}\n`).then(() => undefined, errorText));
+  }
+
+  async #write(text: string): Promise<void> {
+    const temporary = `${this.#path}.new`;
+    const file = await open(temporary, "w", 0o600);
+    await file
+      .writeFile(text)
+      .then(() => file.sync())
+      .finally(() => file.close());
+    await rename(temporary, this.#path);
+
+    const directory = await open(this.#directory, "r");
+    await directory.sync().finally(() => directory.close());
+  }
+}

@@ -1,0 +1,48 @@
+// The alerts about remote and guest nodes that connect or are lost. They are in no view, so their states in the CIB tell.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { OWNER, remoteStates } from "../remote/node-state.ts";
+import type { AlertEvent } from "./events.ts";
+
+/** As in Pacemaker's alerts. */
+export const REMOTE_NODE_ID = 0;
+
+/** Every member follows the states, so that a new coordinator repeats nothing. */
+export class RemoteNodeAlerts {
+  #connected: Set<string> | undefined;
+
+  get connected(): readonly string[] {
+    return [...(this.#connected ?? [])];
+  }
+
+  changes(cib: Element): AlertEvent[] {
+    const before = this.#connected;
+    const connected = new Set<string>();
+    const alerts: AlertEvent[] = [];
+
+    for (const { attributes } of remoteStates(cib)) {
+      const { id: node = "", in_ccm: isUp, expected, node_fenced: fenced, [OWNER]: owner } = attributes;
+      const wasUp = before?.has(node) === true;
+      // Between two owners, it is neither connected nor lost.
+      const isMoving = owner === undefined && expected !== "down";
+      if (isUp === "true" || (wasUp && isMoving)) connected.add(node);
+      if (before === undefined || connected.has(node) === wasUp) continue;
+
+      const hasLeft = owner === undefined && !(Number(fenced) > 0);
+      alerts.push(wasUp ? lost(node, hasLeft) : joined(node));
+    }
+    this.#connected = connected;
+    return alerts;
+  }
+}
+
+function joined(node: string): AlertEvent {
+  const text = `The remote node ${node} is connected`;
+  return { kind: "node", node, nodeId: REMOTE_NODE_ID, state: "member", primary: true, text };
+}
+
+function lost(node: string, hasLeft: boolean): AlertEvent {
+  const text = `The remote node ${node} is not connected any more (${hasLeft ? "it left cleanly" : "it was lost"})`;
+  const cause = hasLeft ? "left" : "silent";
+  return { kind: "node", node, nodeId: REMOTE_NODE_ID, state: "lost", cause, primary: true, text };
+}

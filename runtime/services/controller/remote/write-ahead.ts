@@ -1,0 +1,71 @@
+// Sends an operation to its node, after committing what must outlast the coordinator and the owner of a remote node.
+//
+// A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner dies, so the status has to know.
+
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { isPending, recordPending } from "../../executor/history.ts";
+import type { Operation } from "../../operation.ts";
+import { EPOCH_META, isConnection } from "../../remote/messages.ts";
+import { ownerOf, remoteState } from "../../remote/node-state.ts";
+import { reportEdit } from "../../start-records/reported.ts";
+import type { ControllerContext, ExecutorNode } from "../effects.ts";
+import { historyOf, historyPath } from "../status/history.ts";
+import { forgetResourceEdits } from "../status/results.ts";
+import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
+import { nextEpoch } from "./sessions.ts";
+
+const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
+
+/** False while the commit that the operation needs is impossible, or while that of the node's owner is outstanding. */
+export function canSend(operation: Operation, { id }: ExecutorNode, context: ControllerContext): boolean {
+  const isRemote = typeof id === "string";
+  if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
+
+  // That commit may erase the node's attributes, which must not include those of this operation.
+  return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);
+}
+
+export function sendOperation(pending: PendingOperation, all: PendingOperations, context: ControllerContext): void {
+  all.add(pending);
+  const { operation, edits } = prepare(pending, context);
+  const send = (): void => {
+    if (all.has(operation.transitionKey)) context.send(pending.node, { type: "operation", operation });
+  };
+
+  // A report is dropped at a view change, and so is an operation that its node does not know.
+  if (edits.length > 0) context.writer.report(edits, send);
+  else send();
+}
+
+function prepare(
+  { operation, node, incarnation }: PendingOperation,
+  context: ControllerContext,
+): { readonly operation: Operation; readonly edits: readonly CibEdit[] } {
+  if (!ACTIVATING.has(operation.action)) return { operation, edits: [] };
+
+  if (isConnection(operation.resource)) {
+    const { epoch, edit } = nextEpoch(operation.resource.id, context);
+    return { operation: { ...operation, meta: { ...operation.meta, [EPOCH_META]: `${epoch}` } }, edits: [edit] };
+  }
+  if (typeof node !== "string") return { operation, edits: [] };
+
+  const previous = historyOf(context.writer.working, node, operation.resource.id);
+  const begun = { operation, node, incarnation, startedEpochMs: context.epochMs };
+  const element = recordPending(previous, begun, node, context.config.digest);
+  return { operation, edits: element === undefined ? [] : [{ edit: "put", parent: historyPath(node), element }] };
+}
+
+/** Probes what the status has as pending on a remote node, although no result will come. It may or may not have begun. */
+export function probeAbandoned(name: string, all: PendingOperations, context: ControllerContext): void {
+  const { writer } = context;
+  for (const history of historiesOf(remoteState(writer.working, name))) {
+    const { id: resource = "" } = history.attributes;
+    const pending = history.children.filter(({ attributes }) => isPending(attributes));
+    if (pending.every(({ attributes }) => all.has(attributes["transition-key"] ?? ""))) continue;
+
+    context.send(name, { type: "history-clear", resource });
+    writer.report([reportEdit(name, history), ...forgetResourceEdits(writer.working, name, resource)], undefined);
+    context.replan(`nothing is known of the last operation of ${resource} on ${name}`);
+  }
+}

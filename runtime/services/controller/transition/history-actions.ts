@@ -1,0 +1,23 @@
+// The actions that only end a monitor or delete a history. The channel is FIFO, so they need no response.
+
+import { operationKey as keyOf } from "../../../model/cib/operation-key.ts";
+import type { NodeKey, Operation } from "../../operation.ts";
+import type { ControllerContext } from "../effects.ts";
+import { cancelEdits, forgetResourceEdits } from "../status/results.ts";
+
+/** Performs such an action. Returns false for any other. */
+export function performHistoryAction(operation: Operation, node: NodeKey, context: ControllerContext): boolean {
+  const { action, transitionKey, intervalMs, meta } = operation;
+  const { id: resource } = operation.resource;
+  const { writer } = context;
+
+  if (action === "cancel") {
+    const operationKey = keyOf(resource, meta["operation"] ?? "monitor", intervalMs);
+    context.send(node, { type: "operation-cancel", transitionKey, resource, operationKey });
+    writer.write(cancelEdits(writer.working, `${node}`, resource, operationKey));
+  } else if (action === "delete") {
+    context.send(node, { type: "history-clear", resource });
+    writer.write(forgetResourceEdits(writer.working, `${node}`, resource));
+  }
+  return action === "cancel" || action === "delete";
+}

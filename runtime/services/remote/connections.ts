@@ -1,0 +1,246 @@
+// The connections that this member owns. It is the agent `ocf:pacemaker:remote`: a start opens a session, a monitor reads its state, and a stop closes it.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Machine } from "../../kernel/machine.ts";
+import type { AgentCall, AgentOutcome } from "../calls.ts";
+import type { ExecutorInput } from "../executor/contract.ts";
+import { OCF_GENERIC_ERROR, OCF_NOT_RUNNING, OCF_OK } from "../executor/ocf.ts";
+import { AbsentNodes } from "./absent-nodes.ts";
+import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
+import type { ConnectionsConfig, ConnectionsEffect, ConnectionsInput } from "./effects.ts";
+import { endpointOf } from "./endpoint.ts";
+import { EPOCH_META, type RemoteOrder } from "./messages.ts";
+import { RemoteSession } from "./session.ts";
+
+/** A start gives up this long before its timeout, to report why. */
+const START_RESERVE_MS = 100;
+
+/** A change of `reconnect_interval` needs no new connection. */
+const NOTES = { restart: ["addr", "port", "server"] };
+
+const exit = (code: number, reason = ""): AgentOutcome => ({ outcome: "exit", code, reason, notes: NOTES });
+
+export class Connections implements Machine<ConnectionsInput, ConnectionsEffect> {
+  readonly #config: ConnectionsConfig;
+  /** By the name of the remote node, which is also the id of its connection. */
+  readonly #sessions = new Map<string, RemoteSession>();
+  readonly #starts = new Map<string, { readonly callId: number; readonly untilMs: number }>();
+  readonly #links = new Map<LinkId, string>();
+  readonly #absent: AbsentNodes;
+  #cib: Element;
+  #allowed: boolean | undefined;
+  #lastLinkId = 0;
+  #epochOffsetMs = 0;
+  #nowMs = 0;
+  #effects: ConnectionsEffect[] = [];
+
+  constructor(config: ConnectionsConfig, cib: Element) {
+    this.#config = config;
+    this.#cib = cib;
+    this.#absent = new AbsentNodes({
+      self: config.self,
+      nextLinkId: () => this.#nextLinkId(),
+      emit: (effect) => this.#emit(effect),
+    });
+  }
+
+  get executors(): readonly RemoteSession["executor"][] {
+    return [...this.#sessions.values()].map(({ executor }) => executor);
+  }
+
+  /** Whether this call of the member's executor is a start in progress. */
+  owns(id: number): boolean {
+    return [...this.#starts.values()].some(({ callId }) => callId === id);
+  }
+
+  deadlineMs(): number | undefined {
+    let first = this.#absent.deadlineMs ?? Number.POSITIVE_INFINITY;
+    for (const { deadlineMs = first } of this.#sessions.values()) first = Math.min(first, deadlineMs);
+    for (const { untilMs } of this.#starts.values()) first = Math.min(first, untilMs);
+    return Number.isFinite(first) ? first : undefined;
+  }
+
+  step(input: ConnectionsInput, nowMs: number): ConnectionsEffect[] {
+    this.#effects = [];
+    this.#nowMs = nowMs;
+    switch (input.type) {
+      case "tick":
+        this.#wake(nowMs);
+        break;
+      case "link-opened":
+      case "link-message":
+      case "link-closed":
+        this.#receive(input);
+        break;
+      case "remote-order":
+        this.#order(input);
+        break;
+      case "plugin-call":
+        this.#call(input.call);
+        break;
+      case "plugin-abort":
+        for (const [remote, { callId }] of this.#starts) if (callId === input.id) this.#close(remote, input.why);
+        break;
+      case "agent-request":
+        this.#request(input);
+        break;
+      case "activation":
+        this.#allowed = input.allowed;
+        this.#forward(input);
+        break;
+      case "wall-clock":
+        this.#epochOffsetMs = input.epochMs - nowMs;
+        this.#forward(input);
+        break;
+      case "report-again":
+        for (const session of this.#sessions.values()) session.at(nowMs, () => session.report());
+        break;
+      case "cib":
+        this.#cib = input.cib;
+        this.#absent.setCib(input.cib, nowMs);
+        break;
+    }
+    return this.#effects;
+  }
+
+  #wake(nowMs: number): void {
+    for (const [remote, { untilMs }] of this.#starts) {
+      if (untilMs <= nowMs)
+        this.#close(remote, `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`);
+    }
+    for (const session of this.#sessions.values()) {
+      if ((session.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) session.at(nowMs);
+    }
+    this.#absent.wake(nowMs);
+  }
+
+  #forward(input: Extract<ExecutorInput, { type: "activation" | "wall-clock" }>): void {
+    for (const session of this.#sessions.values()) session.at(this.#nowMs, () => session.forward(input));
+  }
+
+  #receive(input: LinkInput): void {
+    const remote = this.#links.get(input.link);
+    if (input.type === "link-closed") this.#links.delete(input.link);
+
+    if (remote === undefined) this.#absent.receive(input);
+    else this.#sessions.get(remote)?.at(this.#nowMs, (session) => session.receive(input));
+  }
+
+  #order({ remote, epoch, order }: RemoteOrder): void {
+    const session = this.#sessions.get(remote);
+    if (session?.epoch !== epoch) return;
+
+    if (order.type === "release") this.#close(remote, "the coordinator has ended the connection");
+    else session.at(this.#nowMs, () => session.order(order));
+  }
+
+  #request({ remote, request }: Extract<ConnectionsInput, { type: "agent-request" }>): void {
+    const session = this.#sessions.get(remote);
+    if (session?.hasConnected === true && session.loss === undefined) {
+      session.at(this.#nowMs, () => session.forward({ type: "agent-request", request }));
+      return;
+    }
+
+    const reason = `${this.#config.name} has no connection to ${remote}. Check "systole status", then try again.`;
+    const outcome = { outcome: "refused", code: "not-here", reason } as const;
+    this.#emit({ type: "request-answer", requestId: request.id, outcome });
+  }
+
+  // --- the agent ---
+
+  #call(call: AgentCall): void {
+    const outcome = this.#perform(call);
+    if (outcome !== undefined) this.#respond(call.id, outcome);
+  }
+
+  /** Undefined if the outcome follows later. */
+  #perform(call: AgentCall): AgentOutcome | undefined {
+    const remote = call.resource.id;
+    const session = this.#sessions.get(remote);
+    switch (call.verb) {
+      case "start":
+      case "migrateFrom":
+        return this.#start(call);
+      case "monitor":
+        if (session?.hasConnected !== true) return exit(OCF_NOT_RUNNING);
+        session.at(this.#nowMs, () => session.monitored(call));
+        return session.loss === undefined ? exit(OCF_OK) : exit(OCF_GENERIC_ERROR, session.loss);
+      case "migrateTo":
+        if (session !== undefined) session.isHandingOver = true;
+        return exit(OCF_OK);
+      case "stop":
+        session?.close(true);
+        this.#sessions.delete(remote);
+        return exit(OCF_OK);
+      case "reload":
+      case "notify":
+        return exit(OCF_OK);
+      case "release":
+      case "veto":
+        return { outcome: "done" };
+      default:
+        return { outcome: "error", code: "unimplemented", reason: `A connection has no such action: ${call.verb}.` };
+    }
+  }
+
+  #start({ id, resource: { id: remote }, parameters, meta, timeoutMs }: AgentCall): AgentOutcome | undefined {
+    const endpoint = endpointOf(remote, parameters);
+    if (endpoint === undefined)
+      return { outcome: "error", code: "not-configured", reason: "Its port must be a number from 1 to 65535." };
+    const epoch = Number(meta[EPOCH_META]);
+    if (!Number.isSafeInteger(epoch))
+      return exit(OCF_GENERIC_ERROR, "The coordinator runs an older version of Systole. Upgrade all nodes.");
+
+    this.#close(remote, "the connection is started again");
+    const session = this.#open(endpoint, epoch);
+    this.#sessions.set(remote, session);
+    this.#starts.set(remote, { callId: id, untilMs: this.#nowMs + Math.max(timeoutMs - START_RESERVE_MS, 1) });
+    session.at(this.#nowMs, () => session.forward({ type: "activation", allowed: this.#allowed }));
+    return undefined;
+  }
+
+  #open(endpoint: RemoteEndpoint, epoch: number): RemoteSession {
+    const { node: remote } = endpoint;
+    const deps = {
+      config: this.#config,
+      emit: (effect: ConnectionsEffect) => this.#emit(effect),
+      cib: () => this.#cib,
+      epochOffsetMs: () => this.#epochOffsetMs,
+      register: () => {
+        const link = this.#nextLinkId();
+        this.#links.set(link, remote);
+        return link;
+      },
+      onConnected: (problem: string | undefined) =>
+        problem === undefined ? this.#endStart(remote, exit(OCF_OK)) : this.#close(remote, problem),
+    };
+    return new RemoteSession(endpoint, epoch, deps, this.#nowMs);
+  }
+
+  /** `reason` is that of a start in progress. */
+  #close(remote: string, reason: string): void {
+    this.#sessions.get(remote)?.close(false);
+    this.#sessions.delete(remote);
+    this.#endStart(remote, exit(OCF_GENERIC_ERROR, reason));
+  }
+
+  #endStart(remote: string, outcome: AgentOutcome): void {
+    const start = this.#starts.get(remote);
+    this.#starts.delete(remote);
+    if (start !== undefined) this.#respond(start.callId, outcome);
+  }
+
+  #respond(id: number, outcome: AgentOutcome): void {
+    this.#emit({ type: "plugin-outcome", kind: "resource-agent", id, outcome });
+  }
+
+  #emit(effect: ConnectionsEffect): void {
+    if (effect.type === "link-close") this.#links.delete(effect.link);
+    this.#effects.push(effect);
+  }
+
+  #nextLinkId(): LinkId {
+    this.#lastLinkId += 1;
+    return this.#lastLinkId;
+  }
+}

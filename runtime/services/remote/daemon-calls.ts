@@ -1,0 +1,146 @@
+// The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the next owner replays its operation.
+
+import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
+import type { Diagnosis, Operation } from "../operation.ts";
+import type { DaemonMessage } from "./contract.ts";
+
+export interface DaemonCallsDeps {
+  perform(effect: PluginCall<"resource-agent"> | PluginAbort<"resource-agent">): void;
+  /** Drops the message unless an owner is attached. */
+  send(message: DaemonMessage): void;
+}
+
+interface Call {
+  /** With the daemon's own id, because those of two owners may be equal. */
+  readonly call: AgentCall;
+  readonly operation: Operation | undefined;
+  /** The present owner's id for it. Undefined for a call of a former owner. */
+  ownerId: number | undefined;
+  outcome: AgentOutcome | undefined;
+}
+
+export class DaemonCalls {
+  readonly #deps: DaemonCallsDeps;
+  /** By the daemon's id. */
+  readonly #running = new Map<number, Call>();
+  /** They wait for a former owner's call of the same resource. */
+  #waiting: Call[] = [];
+  /** By resource. An executor has one call at a time for each, so only the last can be repeated. */
+  readonly #ended = new Map<string, Call>();
+  /** By resource: the last call that changed its state, until the result of its operation is committed. */
+  readonly #unsettled = new Map<string, Call>();
+  #lastId = 0;
+
+  constructor(deps: DaemonCallsDeps) {
+    this.#deps = deps;
+  }
+
+  get isIdle(): boolean {
+    return this.#running.size === 0;
+  }
+
+  get unsettled(): Operation[] {
+    return [...this.#unsettled.values()].flatMap(({ operation }) => operation ?? []);
+  }
+
+  /** What changes a resource's state runs to its end, because an abort would leave the service half started or stopped. */
+  ownerChanged(): void {
+    this.#waiting = [];
+    this.#ended.clear();
+    for (const call of this.#unsettled.values()) call.ownerId = undefined;
+
+    for (const running of this.#running.values()) {
+      running.ownerId = undefined;
+      if (running.call.verb === "monitor") this.#abort(running, "another member has taken the connection over");
+    }
+  }
+
+  begin(requested: AgentCall, operation: Operation | undefined): void {
+    if (this.repeatOutcome(requested) || this.#find(requested.id) !== undefined) return;
+
+    const earlier = this.#unsettled.get(requested.resource.id);
+    if (earlier !== undefined && isReplayOf(earlier, requested, operation)) {
+      earlier.ownerId = requested.id;
+      if (earlier.outcome !== undefined) this.#report(earlier, earlier.outcome);
+      return;
+    }
+
+    this.#lastId += 1;
+    const call = { ...requested, id: this.#lastId };
+    this.#waiting.push({ call, operation, ownerId: requested.id, outcome: undefined });
+    this.#startWaiting();
+  }
+
+  /** Returns false unless the call has ended before. */
+  repeatOutcome({ id, resource }: AgentCall): boolean {
+    const ended = this.#ended.get(resource.id);
+    if (ended?.ownerId !== id || ended.outcome === undefined) return false;
+
+    this.#report(ended, ended.outcome);
+    return true;
+  }
+
+  abort(ownerId: number, why: string): void {
+    const found = this.#find(ownerId);
+    if (found !== undefined && this.#running.has(found.call.id)) {
+      this.#abort(found, why);
+      return;
+    }
+
+    this.#waiting = this.#waiting.filter((waiting) => waiting !== found);
+    this.#deps.send({ type: "outcome", id: ownerId, outcome: { outcome: "unknown", reason: why } });
+  }
+
+  ended(id: number, outcome: AgentOutcome): void {
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+
+    this.#running.delete(id);
+    running.outcome = outcome;
+    this.#report(running, outcome);
+    this.#startWaiting();
+  }
+
+  diagnose({ callId, text }: Diagnosis): void {
+    const ownerId = this.#running.get(callId)?.ownerId;
+    if (ownerId !== undefined) this.#deps.send({ type: "diagnosis", callId: ownerId, text });
+  }
+
+  settle(resource: string, transitionKey: string): void {
+    if (this.#unsettled.get(resource)?.operation?.transitionKey === transitionKey) this.#unsettled.delete(resource);
+  }
+
+  #startWaiting(): void {
+    const inherited = [...this.#running.values()].filter(({ ownerId }) => ownerId === undefined);
+    const busy = new Set(inherited.map(({ call }) => call.resource.id));
+    const ready = this.#waiting.filter(({ call }) => !busy.has(call.resource.id));
+    this.#waiting = this.#waiting.filter(({ call }) => busy.has(call.resource.id));
+
+    for (const next of ready) {
+      const { call, operation } = next;
+      this.#running.set(call.id, next);
+      if (operation !== undefined) this.#unsettled.set(call.resource.id, next);
+      this.#deps.perform({ type: "plugin-call", kind: "resource-agent", call });
+    }
+  }
+
+  #report(ended: Call, outcome: AgentOutcome): void {
+    if (ended.ownerId === undefined) return;
+
+    this.#ended.set(ended.call.resource.id, ended);
+    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
+  }
+
+  #abort({ call }: Call, why: string): void {
+    this.#deps.perform({ type: "plugin-abort", kind: "resource-agent", id: call.id, why });
+  }
+
+  #find(ownerId: number): Call | undefined {
+    return [...this.#running.values(), ...this.#waiting].find((call) => call.ownerId === ownerId);
+  }
+}
+
+function isReplayOf(earlier: Call, { verb }: AgentCall, operation: Operation | undefined): boolean {
+  const isSame = earlier.operation?.transitionKey === operation?.transitionKey && earlier.call.verb === verb;
+  return isSame && earlier.ownerId === undefined;
+}

@@ -1,0 +1,235 @@
+// The daemon of a remote node: obeys the owner with the highest epoch, and reports to it. It decides nothing about resources.
+
+import type { EventCode } from "../../kernel/event-codes.ts";
+import { earliest, type Machine } from "../../kernel/machine.ts";
+import { given } from "../../kernel/objects.ts";
+import type {
+  DaemonConfig,
+  DaemonEffect,
+  DaemonInput,
+  DaemonMessage,
+  LinkId,
+  OwnerMessage,
+  Ownership,
+  RemoteAttribute,
+} from "./contract.ts";
+import { DaemonCalls } from "./daemon-calls.ts";
+
+/** How long a stopping daemon waits for an owner. That covers the fence of the previous one. */
+export const OWNER_WAIT_MS = 60_000;
+const MAX_ATTRIBUTES = 4096;
+
+type Attach = Extract<OwnerMessage, { type: "attach" }>;
+
+interface OwnerLink {
+  readonly id: LinkId;
+  /** False until the ownership is saved. */
+  isAttached: boolean;
+  pingIntervalMs: number;
+  pingedMs: number;
+}
+
+export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
+  readonly #config: DaemonConfig;
+  readonly #calls: DaemonCalls;
+  /** Sent again at each attach, because the last link may have lost them. */
+  readonly #attributes = new Map<string, RemoteAttribute>();
+  #ownership: Ownership | undefined;
+  #savedEpoch: number | undefined;
+  #link: OwnerLink | undefined;
+  /** An owner may still count on this daemon. */
+  #isExpected: boolean;
+  #shutdown: { readonly keepsServices: boolean; waitsUntilMs: number | undefined } | undefined;
+  #hasExited = false;
+  #effects: DaemonEffect[] = [];
+
+  constructor(config: DaemonConfig) {
+    this.#config = config;
+    this.#ownership = config.ownership;
+    this.#savedEpoch = config.ownership?.epoch;
+    this.#isExpected = config.recorded().length > 0;
+    this.#calls = new DaemonCalls({
+      perform: (effect) => this.#effects.push(effect),
+      send: (message) => this.#send(message),
+    });
+  }
+
+  deadlineMs(): number | undefined {
+    if (this.#hasExited) return undefined;
+    const link = this.#link;
+    return earliest(link?.isAttached ? link.pingedMs + link.pingIntervalMs : undefined, this.#shutdown?.waitsUntilMs);
+  }
+
+  step(input: DaemonInput, nowMs: number): DaemonEffect[] {
+    this.#effects = [];
+    if (this.#hasExited) return this.#effects;
+
+    this.#handle(input, nowMs);
+    this.#ping(nowMs);
+    this.#considerExit(nowMs);
+    return this.#effects;
+  }
+
+  #handle(input: DaemonInput, nowMs: number): void {
+    switch (input.type) {
+      case "tick":
+        break;
+      case "link-message":
+        if (input.message.type === "attach") this.#attach(input.link, input.message, nowMs);
+        else if (input.link === this.#link?.id && this.#link.isAttached) this.#obey(input.message, this.#link);
+        break;
+      case "link-closed":
+        if (input.link !== this.#link?.id) break;
+        this.#log("warning", "remote-lost", `The link to ${this.#ownership?.owner} has broken. Services keep running.`);
+        this.#dropLink();
+        break;
+      case "ownership-saved":
+        if (input.problem !== undefined)
+          this.#log("error", "remote-unsaved", `The owner is not saved: ${input.problem}`);
+        this.#savedEpoch = input.epoch;
+        this.#completeAttach();
+        break;
+      case "plugin-outcome":
+        this.#calls.ended(input.id, input.outcome);
+        break;
+      case "attribute":
+        this.#setAttribute(input);
+        break;
+      case "recheck":
+        this.#send(input);
+        break;
+      case "diagnosis":
+        this.#calls.diagnose(input);
+        break;
+      case "shutdown":
+        this.#shutdown = { keepsServices: input.keepsServices, waitsUntilMs: undefined };
+        if (!input.keepsServices) this.#send({ type: "leaving" });
+        break;
+    }
+  }
+
+  #attach(id: LinkId, { epoch, owner, pingIntervalMs }: Attach, nowMs: number): void {
+    const before = this.#ownership;
+    const isTakeover = before === undefined || epoch > before.epoch;
+    if (!isTakeover && (epoch < before.epoch || owner !== before.owner)) {
+      this.#reject(id, before);
+      return;
+    }
+
+    const ownership = { epoch, owner };
+    const previous = this.#link?.id;
+    if (previous !== undefined && previous !== id) {
+      if (isTakeover) this.#reject(previous, ownership);
+      else this.#effects.push({ type: "link-close", link: previous });
+    }
+    this.#dropLink();
+    this.#link = { id, isAttached: false, pingIntervalMs, pingedMs: nowMs };
+
+    if (isTakeover) {
+      this.#ownership = ownership;
+      this.#calls.ownerChanged();
+      this.#effects.push({ type: "save-ownership", ownership });
+    }
+    this.#completeAttach();
+  }
+
+  #reject(link: LinkId, ownership: Ownership): void {
+    const message = { type: "superseded", ...ownership } as const;
+    this.#effects.push({ type: "link-send", link, message }, { type: "link-close", link });
+  }
+
+  #completeAttach(): void {
+    const link = this.#link;
+    if (link === undefined || link.isAttached || this.#savedEpoch !== this.#ownership?.epoch) return;
+
+    link.isAttached = true;
+    this.#isExpected = true;
+    this.#effects.push({ type: "owner-link", link: link.id });
+    this.#log("info", "remote-connected", `${this.#ownership?.owner} runs the operations of ${this.#config.name}.`);
+
+    const { incarnation, boot, version, recorded } = this.#config;
+    const { unsettled } = this.#calls;
+    this.#send({ type: "attached", incarnation, ...given({ boot, version }), recorded: recorded(), unsettled });
+    for (const attribute of this.#attributes.values()) this.#send({ type: "attribute", ...attribute });
+    if (this.#shutdown?.keepsServices === false) this.#send({ type: "leaving" });
+  }
+
+  #obey(message: Exclude<OwnerMessage, Attach>, link: OwnerLink): void {
+    switch (message.type) {
+      case "call":
+        // The owner repeats it to the next incarnation.
+        if (this.#shutdown?.keepsServices === true) this.#calls.repeatOutcome(message.call);
+        else this.#calls.begin(message.call, message.operation);
+        break;
+      case "abort":
+        this.#calls.abort(message.id, message.why);
+        break;
+      case "noted":
+        this.#calls.settle(message.resource, message.transitionKey);
+        break;
+      case "pong":
+        link.pingIntervalMs = message.pingIntervalMs;
+        break;
+      case "keep-services":
+        if (this.#shutdown !== undefined) this.#shutdown = { keepsServices: true, waitsUntilMs: undefined };
+        break;
+      case "detach":
+        this.#isExpected = false;
+        this.#attributes.clear();
+        this.#effects.push({ type: "link-close", link: link.id });
+        this.#dropLink();
+        this.#log("info", "remote-left", "The cluster has stopped the connection.");
+        break;
+    }
+  }
+
+  #setAttribute({ name, value, dampeningMs }: RemoteAttribute): void {
+    const attribute = { name, value, dampeningMs };
+    if (this.#attributes.has(name) || this.#attributes.size < MAX_ATTRIBUTES) this.#attributes.set(name, attribute);
+    this.#send({ type: "attribute", ...attribute });
+  }
+
+  #ping(nowMs: number): void {
+    const link = this.#link;
+    if (link?.isAttached !== true || nowMs < link.pingedMs + link.pingIntervalMs) return;
+
+    link.pingedMs = nowMs;
+    this.#send({ type: "ping" });
+  }
+
+  #considerExit(nowMs: number): void {
+    const shutdown = this.#shutdown;
+    if (shutdown === undefined) return;
+
+    const isAttached = this.#link?.isAttached === true;
+    shutdown.waitsUntilMs = isAttached ? undefined : (shutdown.waitsUntilMs ?? nowMs + OWNER_WAIT_MS);
+    if (nowMs >= (shutdown.waitsUntilMs ?? Number.POSITIVE_INFINITY)) {
+      this.#exit(1, `No member has connected within ${OWNER_WAIT_MS} ms, so services are left running.`);
+      return;
+    }
+    if (!this.#calls.isIdle) return;
+
+    if (isAttached && shutdown.keepsServices) {
+      this.#send({ type: "restarting" });
+      this.#exit(0, "The daemon exits, and its services keep running.");
+    } else if (!this.#isExpected) this.#exit(0, "The daemon exits.");
+  }
+
+  #exit(code: number, text: string): void {
+    this.#hasExited = true;
+    this.#effects.push({ type: "exit", code, text });
+  }
+
+  #dropLink(): void {
+    if (this.#link?.isAttached === true) this.#effects.push({ type: "owner-link", link: undefined });
+    this.#link = undefined;
+  }
+
+  #send(message: DaemonMessage): void {
+    if (this.#link?.isAttached === true) this.#effects.push({ type: "link-send", link: this.#link.id, message });
+  }
+
+  #log(severity: "info" | "warning" | "error", code: EventCode, text: string): void {
+    this.#effects.push({ type: "log", severity, code, text });
+  }
+}

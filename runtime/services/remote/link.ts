@@ -1,0 +1,134 @@
+// The owner's link to one daemon: dials, attaches, and dials again whenever the link breaks or falls silent.
+
+import type { DaemonMessage, LinkEffect, LinkId, LinkInput, OwnerMessage, RemoteEndpoint } from "./contract.ts";
+
+/** Short, because a service may be waiting, and a refused dial costs little. */
+const REDIAL_MS = 250;
+/** A TLS handshake on a busy machine may take this long. */
+const MIN_DIAL_TIMEOUT_MS = 2000;
+const MAX_DIAL_TIMEOUT_MS = 10_000;
+const PINGS_PER_TIMEOUT = 5;
+const MIN_PING_INTERVAL_MS = 50;
+const MAX_PING_INTERVAL_MS = 1000;
+
+export interface LinkDeps {
+  readonly owner: string;
+  /** Returns the id of a new link, whose inputs come to this object. */
+  register(): LinkId;
+  emit(effect: LinkEffect): void;
+}
+
+export class Link {
+  /** Why the last attempt has failed. */
+  problem = "no answer";
+  readonly #endpoint: RemoteEndpoint;
+  readonly #epoch: number;
+  readonly #deps: LinkDeps;
+  #timeoutMs: number;
+  #id: LinkId | undefined;
+  #isAttached = false;
+  #heardMs: number;
+  /** The time of the next dial, or of giving up the present one. Undefined once closed. */
+  #dialAtMs: number | undefined;
+
+  constructor(endpoint: RemoteEndpoint, epoch: number, timeoutMs: number, deps: LinkDeps, nowMs: number) {
+    this.#endpoint = endpoint;
+    this.#epoch = epoch;
+    this.#timeoutMs = timeoutMs;
+    this.#deps = deps;
+    this.#heardMs = nowMs;
+    this.#dialAtMs = nowMs;
+  }
+
+  get heardMs(): number {
+    return this.#heardMs;
+  }
+
+  get isAttached(): boolean {
+    return this.#isAttached;
+  }
+
+  get timeoutMs(): number {
+    return this.#timeoutMs;
+  }
+
+  /** A silent link is replaced halfway, because a firewall may have dropped only its state. */
+  get deadlineMs(): number | undefined {
+    return this.#isAttached ? this.#heardMs + this.#timeoutMs / 2 : this.#dialAtMs;
+  }
+
+  setTimeoutMs(timeoutMs: number, nowMs: number): void {
+    if (timeoutMs === this.#timeoutMs) return;
+
+    // The daemon has not been asked for pings that often yet.
+    if (this.#isAttached) this.#heardMs = nowMs;
+    this.#timeoutMs = timeoutMs;
+    this.send({ type: "pong", pingIntervalMs: this.#pingIntervalMs });
+  }
+
+  wake(nowMs: number): void {
+    if ((this.deadlineMs ?? Number.POSITIVE_INFINITY) > nowMs) return;
+
+    if (this.#id !== undefined) this.problem = "no answer";
+    this.close();
+    this.#id = this.#deps.register();
+    this.#dialAtMs = nowMs + Math.min(Math.max(this.#timeoutMs / 2, MIN_DIAL_TIMEOUT_MS), MAX_DIAL_TIMEOUT_MS);
+    this.#deps.emit({ type: "link-dial", link: this.#id, endpoint: this.#endpoint });
+  }
+
+  /** Returns a message that the session has to handle. */
+  receive(input: LinkInput, nowMs: number): DaemonMessage | undefined {
+    const { link } = input;
+    if (link !== this.#id) return undefined;
+
+    if (input.type === "link-opened") {
+      const { owner } = this.#deps;
+      const message = { type: "attach", epoch: this.#epoch, owner, pingIntervalMs: this.#pingIntervalMs } as const;
+      this.#deps.emit({ type: "link-send", link, message });
+      return undefined;
+    }
+    if (input.type === "link-closed") {
+      this.problem = input.reason;
+      this.#id = undefined;
+      this.#isAttached = false;
+      this.#dialAtMs = nowMs + REDIAL_MS;
+      return undefined;
+    }
+
+    const { message } = input;
+    if (message.type === "superseded") return message;
+    if ((message.type === "attached") === this.#isAttached) return undefined;
+
+    this.#heardMs = nowMs;
+    if (message.type === "ping") this.send({ type: "pong", pingIntervalMs: this.#pingIntervalMs });
+    return message;
+  }
+
+  /** The session accepts the daemon that has answered. */
+  accept(): void {
+    if (this.#id === undefined) return;
+
+    this.#isAttached = true;
+    this.#deps.emit({ type: "link-attached", link: this.#id, node: this.#endpoint.node });
+  }
+
+  /** Returns false if there is no link to send it over. */
+  send(message: OwnerMessage): boolean {
+    if (this.#id === undefined || !this.#isAttached) return false;
+
+    this.#deps.emit({ type: "link-send", link: this.#id, message });
+    return true;
+  }
+
+  close(): void {
+    if (this.#id !== undefined) this.#deps.emit({ type: "link-close", link: this.#id });
+    this.#id = undefined;
+    this.#isAttached = false;
+    this.#dialAtMs = undefined;
+  }
+
+  get #pingIntervalMs(): number {
+    const intervalMs = Math.round(this.#timeoutMs / PINGS_PER_TIMEOUT);
+    return Math.min(Math.max(intervalMs, MIN_PING_INTERVAL_MS), MAX_PING_INTERVAL_MS);
+  }
+}

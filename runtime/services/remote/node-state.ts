@@ -1,0 +1,58 @@
+// What the <node_state> of a remote or guest node records about its connection. Its id is the node's name.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { nodeState } from "../attributes/edits.ts";
+
+/** MEMBER.INCARNATION.EPOCH of the attached owner. */
+export const OWNER = "systole-owner";
+
+/** The last epoch that a coordinator has issued. */
+export const ISSUED_EPOCH = "systole-epoch";
+
+export interface RemoteOwner {
+  readonly member: NodeId;
+  readonly incarnation: Incarnation;
+  readonly epoch: number;
+}
+
+export function formatOwner({ member, incarnation, epoch }: RemoteOwner): string {
+  return `${member}.${incarnation}.${epoch}`;
+}
+
+export function remoteState(cib: Element, name: string): Element | undefined {
+  const state = nodeState(cib, name);
+  return state?.attributes["remote_node"] === "true" ? state : undefined;
+}
+
+export function remoteStates(cib: Element): Element[] {
+  const states = childrenNamed(childNamed(cib, "status"), "node_state");
+  return states.filter(({ attributes }) => attributes["remote_node"] === "true");
+}
+
+/** The member that runs the node's operations. It may have left the cluster since. */
+export function ownerOf(cib: Element, name: string): RemoteOwner | undefined {
+  const text = remoteState(cib, name)?.attributes[OWNER];
+  if (text === undefined || text === "") return undefined;
+
+  const [member = 0, incarnation = 0, epoch = 0] = text.split(".").map(Number);
+  return { member, incarnation, epoch };
+}
+
+export function issuedEpoch(cib: Element, name: string): number {
+  return Number(remoteState(cib, name)?.attributes[ISSUED_EPOCH]) || 0;
+}
+
+export function isConnected(state: Element | undefined): boolean {
+  return state?.attributes["in_ccm"] === "true";
+}
+
+/** It has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
+export function isUnseen({ attributes }: Element): boolean {
+  return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
+}
+
+/** The attribute of a member on which the start of this connection has failed. */
+export function failedStartAttribute(name: string): string {
+  return `fail-count-${name}#start_0`;
+}

@@ -1,0 +1,54 @@
+// Routes the effects of a member's connections to the other components and to the coordinator.
+
+import { sanitizeValue } from "../../kernel/cib/content.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import type { AttributesInput } from "../attributes/attributes.ts";
+import type { ComponentInput, RouterDeps } from "../component-inputs.ts";
+import { splitOperationList } from "../controller/transition/operation-lists.ts";
+import type { ServiceMessage } from "../messages.ts";
+import type { ConnectionsEffect } from "./effects.ts";
+import { REMOTE_FEATURE_LEVEL } from "./messages.ts";
+
+export interface RoutingDeps extends Pick<RouterDeps, "emit" | "send"> {
+  readonly standing: QuorumState | undefined;
+  post(item: ComponentInput): void;
+  /** Delivers at once, so that no result overtakes the attributes that its agent has set. */
+  setAttribute(input: AttributesInput): void;
+}
+
+export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingDeps): void {
+  switch (effect.type) {
+    case "plugin-outcome":
+    case "recheck":
+      deps.post({ part: "executor", input: effect });
+      break;
+    case "attribute": {
+      const { remote, dampeningMs } = effect;
+      const [name, value] = [sanitizeValue(effect.name), effect.value === null ? null : sanitizeValue(effect.value)];
+      deps.setAttribute({ type: "own", remote, name, value, dampeningMs });
+      break;
+    }
+    case "report":
+      sendToCoordinator(effect.report, deps);
+      break;
+    case "operation-result":
+      deps.post({ part: "alerts", input: effect });
+      sendToCoordinator(effect, deps);
+      break;
+    case "operations-under-way": {
+      const { type, session, operations } = effect;
+      const list = { type, viewNumber: deps.standing?.view.id.number ?? 0, session, operations };
+      for (const message of splitOperationList(list, REMOTE_FEATURE_LEVEL)) sendToCoordinator(message, deps);
+      break;
+    }
+    default:
+      deps.emit(effect);
+  }
+}
+
+/** Without a coordinator that understands it, the session repeats it in the next view. */
+function sendToCoordinator(message: ServiceMessage, { standing, send }: RoutingDeps): void {
+  const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
+  if (standing?.established === true && coordinator !== undefined && coordinator.featureLevel >= REMOTE_FEATURE_LEVEL)
+    send(coordinator.id, message);
+}

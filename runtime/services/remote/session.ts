@@ -1,0 +1,319 @@
+// One member's ownership of a remote node, from the start of its connection to the stop: an ordinary executor whose calls go over a link.
+//
+// A broken link only delays the calls. The node counts as lost after the timeout of the connection's monitor, or when its daemon has crashed.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { earliest } from "../../kernel/machine.ts";
+import { given } from "../../kernel/objects.ts";
+import type { AgentCall } from "../calls.ts";
+import { historyOf } from "../controller/status/history.ts";
+import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
+import { endsRecurring, isPending } from "../executor/history.ts";
+import type { ExecutorOrder, Operation } from "../operation.ts";
+import type { Attached, DaemonMessage, LinkInput, OwnerMessage, RemoteEndpoint } from "./contract.ts";
+import type { ConnectionsConfig, ConnectionsEffect } from "./effects.ts";
+import { Link, type LinkDeps } from "./link.ts";
+import { INHERITED_CALL_IDS, type RemoteReport, type Session } from "./messages.ts";
+import { remoteState } from "./node-state.ts";
+
+/** Until the connection's monitor gives its own, and if it has none. */
+const DEFAULT_TIMEOUT_MS = 30_000;
+/** For a daemon that has announced its restart. */
+const RESTART_TIMEOUT_MS = 30_000;
+
+export interface SessionDeps extends Pick<LinkDeps, "register"> {
+  readonly config: ConnectionsConfig;
+  emit(effect: ConnectionsEffect): void;
+  cib(): Element;
+  /** The wall clock minus the monotonic one. */
+  epochOffsetMs(): number;
+  /** The first attach has succeeded, or failed for good. */
+  onConnected(problem: string | undefined): void;
+}
+
+interface OpenCall {
+  /** What to send after a reconnection. */
+  message: Extract<OwnerMessage, { type: "call" | "abort" }>;
+  isSent: boolean;
+}
+
+export class RemoteSession {
+  /** Cached, because it is read after every step of the node. */
+  deadlineMs: number | undefined;
+  /** The connection is migrating, so another member is about to take over. */
+  isHandingOver = false;
+  readonly #session: Session;
+  readonly #endpoint: RemoteEndpoint;
+  readonly #deps: SessionDeps;
+  readonly #link: Link;
+  readonly #executor: Executor;
+  readonly #calls = new Map<number, OpenCall>();
+  /** The operations that the daemon remembers, by the id of their result. */
+  readonly #unsettled = new Map<number, Operation>();
+  #daemon: Attached | undefined;
+  #isRestarting = false;
+  #loss: string | undefined;
+  /** What has ended the session, until the coordinator releases it. */
+  #end: RemoteReport | undefined;
+  /** Undefined outside a primary view, where the silence may be this member's own. */
+  #primarySinceMs: number | undefined;
+  #nowMs: number;
+
+  constructor(endpoint: RemoteEndpoint, epoch: number, deps: SessionDeps, nowMs: number) {
+    const { node: remote } = endpoint;
+    const { config } = deps;
+    this.#session = { remote, epoch };
+    this.#endpoint = endpoint;
+    this.#deps = deps;
+    this.#nowMs = nowMs;
+    this.#link = new Link(endpoint, epoch, DEFAULT_TIMEOUT_MS, { ...deps, owner: config.name }, nowMs);
+
+    const identity = { self: remote, name: remote, incarnation: epoch, lastResultId: INHERITED_CALL_IDS };
+    this.#executor = new Executor({ ...config, ...identity });
+    this.#step({ type: "wall-clock", epochMs: nowMs + deps.epochOffsetMs() });
+  }
+
+  get epoch(): number {
+    return this.#session.epoch;
+  }
+
+  get hasConnected(): boolean {
+    return this.#daemon !== undefined;
+  }
+
+  /** Why the node counts as lost, if it does. */
+  get loss(): string | undefined {
+    return this.#loss;
+  }
+
+  get executor(): Pick<Executor, "inFlight" | "uncommitted"> {
+    return this.#executor;
+  }
+
+  get linkProblem(): string {
+    const { server, port } = this.#endpoint;
+    return `${server} port ${port}: ${this.#link.problem}`;
+  }
+
+  /** Runs `act`, and then whatever is due. */
+  at(nowMs: number, act?: (session: RemoteSession) => void): void {
+    this.#nowMs = nowMs;
+    act?.(this);
+
+    if ((this.#lostAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
+      const silentMs = Math.round(nowMs - this.#link.heardMs);
+      this.#setLoss(`its daemon has not answered for ${silentMs} ms (${this.linkProblem})`);
+    }
+    this.#link.wake(nowMs);
+    if ((this.#executor.deadlineMs() ?? Number.POSITIVE_INFINITY) <= nowMs) this.#step({ type: "tick" });
+    this.deadlineMs = earliest(this.#lostAtMs, this.#link.deadlineMs, this.#executor.deadlineMs());
+  }
+
+  /** A migration ends the monitors, so one that runs means that the connection stays here. */
+  monitored({ intervalMs, timeoutMs }: AgentCall): void {
+    this.isHandingOver = false;
+    if (intervalMs > 0) this.#link.setTimeoutMs(Math.round(timeoutMs), this.#nowMs);
+  }
+
+  forward(input: Extract<ExecutorInput, { type: "activation" | "wall-clock" | "agent-request" }>): void {
+    if (input.type === "activation")
+      this.#primarySinceMs = input.allowed === true ? (this.#primarySinceMs ?? this.#nowMs) : undefined;
+    this.#step(input);
+  }
+
+  order(order: ExecutorOrder): void {
+    const noted = order.type === "operation-noted" ? this.#unsettled.get(order.callId) : undefined;
+    if (order.type === "operation-noted" && noted !== undefined) {
+      this.#unsettled.delete(order.callId);
+      this.#link.send({ type: "noted", resource: noted.resource.id, transitionKey: noted.transitionKey });
+    }
+    this.#step(order);
+  }
+
+  /** Tells the coordinator all that it may have missed. */
+  report(): void {
+    if (this.#end !== undefined) this.#deps.emit({ type: "report", report: this.#end });
+    if (this.#daemon === undefined || this.#end !== undefined) return;
+
+    if (this.#loss === undefined) {
+      const { incarnation, version, recorded } = this.#daemon;
+      const daemon = { incarnation, ...given({ version }), recorded };
+      this.#deps.emit({ type: "report", report: { type: "remote-attached", ...this.#session, ...daemon } });
+    }
+    this.#step({ type: "report-again" });
+  }
+
+  /** `detaches`: the daemon learns that no owner follows. */
+  close(detaches: boolean): void {
+    if (detaches) this.#link.send({ type: "detach" });
+    this.#link.close();
+    this.#step({ type: "end-requests", reason: `The connection of ${this.#session.remote} has stopped or moved.` });
+  }
+
+  receive(input: LinkInput): void {
+    const message = this.#link.receive(input, this.#nowMs);
+    if (message !== undefined) this.#handle(message);
+  }
+
+  #handle(message: DaemonMessage): void {
+    switch (message.type) {
+      case "attached":
+        this.#attached(message);
+        break;
+      case "superseded":
+        this.#superseded(message.epoch, message.owner);
+        break;
+      case "outcome":
+        if (this.#calls.delete(message.id)) this.#step({ ...message, type: "plugin-outcome", kind: "resource-agent" });
+        break;
+      case "attribute":
+        this.#deps.emit({ ...message, remote: this.#session.remote });
+        break;
+      case "recheck":
+      case "diagnosis":
+        this.#step(message);
+        break;
+      case "leaving":
+        this.#leaving();
+        break;
+      case "restarting":
+        this.#isRestarting = true;
+        break;
+      case "ping":
+        break;
+    }
+  }
+
+  #attached(daemon: Attached): void {
+    const before = this.#daemon;
+    if (before !== undefined && hasRebooted(before, daemon)) {
+      this.#endWith({ type: "remote-rebooted", ...this.#session });
+      return;
+    }
+    const isRestarted = before !== undefined && before.incarnation !== daemon.incarnation;
+    if (isRestarted && !this.#isRestarting) {
+      // Programs of its calls may still run, and nobody knows their outcome.
+      this.#link.close();
+      this.#setLoss("its daemon has crashed");
+      return;
+    }
+
+    const wasLost = this.#loss !== undefined;
+    this.#daemon = daemon;
+    this.#isRestarting = false;
+    this.#link.accept();
+    for (const open of this.#calls.values()) open.isSent = this.#link.send(open.message);
+    if (wasLost) this.#setLoss(undefined);
+
+    if (before === undefined) this.#replay(daemon.unsettled);
+    if (before === undefined || isRestarted || wasLost) this.report();
+    if (before === undefined) this.#deps.onConnected(undefined);
+  }
+
+  /** The daemon answers their calls from its memory, so each gets the result that its former owner would have reported. */
+  #replay(operations: readonly Operation[]): void {
+    for (const operation of operations) {
+      const entries = historyOf(this.#deps.cib(), this.#session.remote, operation.resource.id)?.children ?? [];
+      const isRecorded = entries.some(
+        ({ attributes }) => attributes["transition-key"] === operation.transitionKey && !isPending(attributes),
+      );
+      if (!isRecorded && endsRecurring(operation)) this.#step({ type: "operation", operation });
+    }
+  }
+
+  #superseded(laterEpoch: number, owner: string): void {
+    if (this.isHandingOver) {
+      this.#link.close();
+      this.#daemon = undefined;
+      return;
+    }
+
+    this.#endWith({ type: "remote-superseded", ...this.#session, laterEpoch });
+    if (this.#daemon === undefined) this.#deps.onConnected(`its daemon obeys a later connection, from ${owner}`);
+  }
+
+  #leaving(): void {
+    const { remote } = this.#session;
+    if (remoteState(this.#deps.cib(), remote)?.attributes["node_in_maintenance"] === "1") {
+      this.#link.send({ type: "keep-services" });
+      return;
+    }
+
+    const value = `${Math.floor((this.#nowMs + this.#deps.epochOffsetMs()) / 1000)}`;
+    this.#deps.emit({ type: "attribute", remote, name: "shutdown", value, dampeningMs: 0 });
+  }
+
+  #endWith(report: RemoteReport): void {
+    this.#link.close();
+    this.#end = report;
+    this.report();
+  }
+
+  get #lostAtMs(): number | undefined {
+    const isWatched = this.#daemon !== undefined && this.#loss === undefined && this.#end === undefined;
+    if (!isWatched || this.#primarySinceMs === undefined) return undefined;
+
+    const timeoutMs = Math.max(this.#link.timeoutMs, this.#isRestarting ? RESTART_TIMEOUT_MS : 0);
+    return Math.max(this.#link.heardMs, this.#primarySinceMs) + timeoutMs;
+  }
+
+  #setLoss(loss: string | undefined): void {
+    this.#loss = loss;
+    this.#deps.emit({ type: "recheck", resource: this.#session.remote, afterMs: 0, isEvent: true });
+  }
+
+  #step(input: ExecutorInput): void {
+    for (const effect of this.#executor.step(input, this.#nowMs)) this.#fromExecutor(effect);
+  }
+
+  #fromExecutor(effect: ExecutorEffect): void {
+    switch (effect.type) {
+      case "plugin-call":
+        if (effect.kind === "resource-agent") this.#call(effect.call);
+        else this.#refuseDevice(effect.call.id);
+        break;
+      case "plugin-abort":
+        this.#abort(effect.id, effect.why);
+        break;
+      case "operation-result": {
+        const { callId, operation } = effect.result;
+        if (endsRecurring(operation)) this.#unsettled.set(callId, operation);
+        this.#deps.emit(effect);
+        break;
+      }
+      case "operations-under-way":
+        this.#deps.emit({ ...effect, session: this.#session });
+        break;
+      case "request-answer":
+        this.#deps.emit(effect);
+        break;
+    }
+  }
+
+  #call(call: AgentCall): void {
+    const running = call.verb === "monitor" ? undefined : this.#executor.operationOf(call.id);
+    const operation = running !== undefined && endsRecurring(running) ? running : undefined;
+    const message = { type: "call", call, ...given({ operation }) } as const;
+    this.#calls.set(call.id, { message, isSent: this.#link.send(message) });
+  }
+
+  #abort(id: number, why: string): void {
+    const open = this.#calls.get(id);
+    if (open?.isSent === true) {
+      open.message = { type: "abort", id, why };
+      this.#link.send(open.message);
+    } else this.#calls.delete(id);
+  }
+
+  /** The parameters of a fence device never leave the members. */
+  #refuseDevice(id: number): void {
+    const outcome = { outcome: "error", reason: "A fence device runs only on a member." } as const;
+    this.#step({ type: "plugin-outcome", kind: "fence-device", id, outcome });
+  }
+}
+
+/** Both are boots of one machine. Another machine under the same address proves nothing about the first. */
+function hasRebooted({ boot: before }: Attached, { boot: now }: Attached): boolean {
+  if (before === undefined || now === undefined) return false;
+  return before !== now && before.split(".")[0] === now.split(".")[0];
+}

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { renderStatus } from "../../../../runtime/cli/render/status.ts";
+import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
+import { findingsOf } from "../../../../runtime/model/status/check.ts";
+import { clusterNodes, runningInstances } from "../../../../runtime/model/status/instances.ts";
+import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
+import { statesOf } from "../../../../runtime/model/status/states.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { runToCompletion } from "../../../../runtime/model/steps.ts";
+import { unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
+import { BUNDLE, GUEST, member, type Parts, pairs, power, R1, remote, remoteCib, resource } from "./remote-cibs.ts";
+
+function examine(parts: Parts, name = "r1") {
+  const cib = remoteCib(parts);
+  const unfenceable = runToCompletion(unfenceableNodes(cib, lastWritten(cib), ["n1", "n2", "n3"]));
+  const status = clusterStatus(cib, undefined, { unfenceable });
+  const node = status.nodes.find((one) => one.name === name);
+  const states = statesOf(status);
+  const problems = problemsOf(status, states).map((one) => `${one.code} ${one.node ?? one.resource}`);
+  return { status, node, states, problems, state: [node?.state, node?.connection?.state] };
+}
+
+const OTHERS = [member(2, ["power"]), member(3)];
+const LOST = [member(1, ["r1!"]), ...OTHERS, remote("r1", ["web"], 'in_ccm="false"')];
+
+test("a connected remote node has an owner and a release, and no vote", () => {
+  const { status, node, problems } = examine({});
+  assert.deepEqual(node?.connection, { state: "connected", owner: "n1", server: "192.0.2.1", port: 4000 });
+  assert.deepEqual([node?.kind, node?.state, node?.version, node?.running], ["remote", "online", "9.9.9", 1]);
+  assert.deepEqual([status.quorum.votes, status.quorum.expectedVotes, problems], [3, 3, []]);
+});
+
+test("a lost remote node is unclean until it is fenced, and that is one problem", () => {
+  const { state, states, problems } = examine({ states: LOST });
+  assert.deepEqual([state, states.resources["web"], problems], [["unclean", "lost"], "unclean", ["node-unclean r1"]]);
+});
+
+test("without fencing, a lost remote node counts as off", () => {
+  const { state, node } = examine({ states: LOST, properties: { "stonith-enabled": "false" } });
+  assert.deepEqual([state, node?.running], [["offline", "lost"], 0]);
+});
+
+test("a fenced remote node whose service has recovered is a warning", () => {
+  const states = [member(1, ["r1!", "web"]), ...OTHERS, remote("r1", [], 'in_ccm="false" node_fenced="1700000000"')];
+  const { state, status, problems } = examine({ states });
+  assert.deepEqual([state, problems], [["offline", "fenced"], ["node-offline r1"]]);
+  assert.equal(findingsOf(status)[0]?.level, 1);
+});
+
+test("the loss of the owner does not make the services of a remote node unclean", () => {
+  for (const owner of [member(1, ["r1"], true), member(1)]) {
+    const { state, status } = examine({ states: [owner, ...OTHERS, remote("r1", ["web"])] });
+    assert.deepEqual(state, ["pending", "reconnecting"]);
+    const [activity] = status.resources.find(({ id }) => id === "web")?.activities ?? [];
+    assert.deepEqual([activity?.role, activity?.unclean], ["Started", undefined]);
+  }
+});
+
+test("a remote node whose first connection fails has never connected, and needs no fence", () => {
+  const failedStart = member(1, ["r1", "web"]).replace('rc-code="0"', 'rc-code="1"').replace("0:0;", "0:1;");
+  const { state, problems } = examine({ states: [failedStart, ...OTHERS] });
+  assert.deepEqual([state, problems], [["offline", "never-connected"], ["node-unreachable r1"]]);
+});
+
+test("a remote node without a key needs an invitation", () => {
+  const { status, states, state } = examine({
+    properties: { "systole-voters": "1 2 3" },
+    states: [member(1, ["web"]), ...OTHERS],
+  });
+  assert.deepEqual(state, ["offline", "not-joined"]);
+  assert.deepEqual(
+    problemsOf(status, states).map(({ command }) => command),
+    ["systole remote invite r1"],
+  );
+});
+
+test("a remote node that an operator has disabled is no problem", () => {
+  const disabled = resource("r1", pairs("meta_attributes", "m", { "target-role": "Stopped" }));
+  const { status, problems } = examine({
+    resources: [power("n1 n2 n3 r1"), disabled],
+    constraints: "",
+    states: [member(1), ...OTHERS],
+  });
+  assert.deepEqual([problems, findingsOf(status)], [[], []]);
+});
+
+test("a remote node needs a fence device, and a guest does not", () => {
+  const resources = [power("n1 n2 n3"), R1, resource("web"), GUEST];
+  const states = [member(1, ["r1", "vm", "g1"]), ...OTHERS, remote("r1", ["web"]), remote("g1")];
+  assert.deepEqual(examine({ resources, states }).problems, ["unfenceable r1"]);
+});
+
+test("guests and replicas follow their hosts, and their connections are no orphans", () => {
+  const resources = [power("n1 n2 n3"), GUEST, BUNDLE, resource("web")];
+  const parts = (isLost: boolean): Parts => ({
+    resources,
+    constraints: "",
+    states: [
+      member(1, ["vm", "g1", "box-podman-0", "box-0"], isLost),
+      ...OTHERS,
+      remote("g1", ["web"]),
+      remote("box-0", ["inner"]),
+    ],
+  });
+
+  const { node, status, problems } = examine(parts(false), "box-0");
+  assert.deepEqual([node?.kind, node?.connection?.bundle, node?.connection?.hostNode], ["guest", "box", "n1"]);
+  assert.deepEqual([status.resources.filter(({ orphan }) => orphan), problems], [[], []]);
+  for (const name of ["g1", "box-0"]) assert.deepEqual(examine(parts(true), name).state, ["unclean", "lost"]);
+});
+
+test("of 50 remote nodes, the text lists only those that need attention", () => {
+  const names = Array.from({ length: 50 }, (_, index) => `r${index + 1}`);
+  const { status } = examine({
+    resources: [power(["n1 n2 n3", ...names].join(" ")), ...names.map((name) => resource(name))],
+    constraints: "",
+    states: [
+      member(
+        1,
+        names.map((name) => (name === "r7" ? "r7!" : name)),
+      ),
+      ...OTHERS,
+      ...names.map((name) => remote(name)),
+    ],
+  });
+  const render = (isFull: boolean) => renderStatus(status, { width: 120, colour: false, unicode: false }, isFull);
+
+  assert.ok(render(false).length < 20);
+  assert.match(render(false).join("\n"), /X r7 +UNCLEAN/);
+  assert.ok(names.every((name) => render(true).some((line) => line.includes(` ${name} `))));
+});
+
+test("agents see remote nodes, and the instances there", () => {
+  assert.deepEqual(clusterNodes(remoteCib()).at(-1), { name: "r1", online: true, remote: true });
+  assert.equal(clusterNodes(remoteCib({ states: LOST })).at(-1)?.online, false);
+  assert.deepEqual(runningInstances(remoteCib({ states: LOST }), "web"), [
+    { instance: "web", node: "r1", role: "running" },
+  ]);
+});

@@ -1,0 +1,94 @@
+// The daemon's requests while its owner changes, over real links between two ends in this process.
+
+import assert from "node:assert/strict";
+import { Duplex } from "node:stream";
+import { test } from "node:test";
+import fc from "fast-check";
+import { Link, type LinkHandlers } from "../../../runtime/node/remote/link.ts";
+import { encodeCbor } from "../../../runtime/protocol/cbor.ts";
+import { encodeFrame } from "../../../runtime/protocol/remote/frames.ts";
+import { daemonCodec, type FromDaemon, type FromOwner, ownerCodec } from "../../../runtime/protocol/remote/messages.ts";
+import { RemoteCluster } from "../../../runtime/remote/cluster.ts";
+import { Owner } from "../../../runtime/remote/owner.ts";
+import { eventually } from "../../eventually.ts";
+import { runs } from "../../runs.ts";
+
+const never = () => new Promise<never>(() => {});
+
+function connect(handlers: LinkHandlers) {
+  const end = (other: () => Duplex): Duplex =>
+    new Duplex({
+      read: () => undefined,
+      write: (chunk, _, done) => void setImmediate(() => done(void other().push(chunk))),
+    });
+  const near: Duplex = end(() => far);
+  const far: Duplex = end(() => near);
+  const ignored = { onMessage: () => undefined, onClose: () => undefined };
+  new Link<FromDaemon, FromOwner>(far, { ...ignored, codec: daemonCodec, handlers: () => handlers });
+  const link = new Link<FromOwner, FromDaemon>(near, { ...ignored, codec: ownerCodec, handlers: () => ({}) });
+  return { link, near, far };
+}
+
+function openCluster() {
+  const owner = new Owner();
+  return { owner, cluster: new RemoteCluster("r1", owner) };
+}
+
+test("a read goes to the next owner, and a write of a record is not repeated", async () => {
+  const { owner, cluster } = openCluster();
+  let asked = 0;
+  const hang = () => {
+    asked += 1;
+    return never();
+  };
+  const first = connect({ secret: hang, "replace-record": hang });
+  const secret = cluster.readSecret("token", "web");
+  const replaced = assert.rejects(cluster.replaceRecord("web", undefined, "new"));
+  owner.use(first.link);
+  await eventually(() => asked === 2, "the first owner has both requests");
+
+  first.near.destroy();
+  owner.use(connect({ secret: () => ({ secret: "kiwi" }), "replace-record": () => ({ isReplaced: true }) }).link);
+
+  assert.deepEqual(await secret, { secret: "kiwi" });
+  await replaced;
+});
+
+test("without an owner a call gets the last value of a secret, but not after a refusal", async () => {
+  const { owner, cluster } = openCluster();
+  owner.use(connect({ secret: () => ({ secret: "kiwi" }) }).link);
+  await cluster.readSecret("token", "web");
+
+  owner.use(connect({ secret: () => Promise.reject(new Error("No.")) }).link);
+  assert.deepEqual(await cluster.readSecret("token", "web"), { problem: "No." });
+
+  owner.use(undefined);
+  let found: unknown;
+  void cluster.readSecret("token", "web").then((lookup) => (found = lookup));
+  assert.deepEqual(await eventually(() => found, "the wait has ended"), { secret: "kiwi" });
+});
+
+test("an invalid request is refused, and an invalid message ends the link", async () => {
+  const { link, far } = connect({ record: () => ({ value: "text" }) });
+  await assert.rejects(link.request("record", { resource: "" }, 60_000));
+  await assert.rejects(link.request("nodes", {}, 60_000));
+  assert.deepEqual(await link.request("record", { resource: "web" }, 60_000), { value: "text" });
+
+  // The message of an owner, from a daemon.
+  far.push(encodeFrame({ kind: "message", payload: encodeCbor({ type: "detach" }) }));
+  await eventually(() => far.destroyed, "the link has ended");
+});
+
+test("a damaged message is rejected, or is a valid one", () => {
+  const outcome = { outcome: "state", state: "running", outdated: { parameters: { port: "1" } } } as const;
+  const valid = daemonCodec.encode({ type: "outcome", id: 7, outcome });
+  const damage = fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
+
+  const isHarmless = (changes: [number, number][]): void => {
+    const bytes = Uint8Array.from(valid);
+    for (const [at, byte] of changes) bytes[at] = byte;
+    const decoded = daemonCodec.decode(bytes);
+    if ("value" in decoded) assert.ok(decoded.value.type === "outcome" && Number.isSafeInteger(decoded.value.id));
+  };
+  fc.assert(fc.property(damage, isHarmless), { seed: 1, numRuns: runs(3_000) });
+});

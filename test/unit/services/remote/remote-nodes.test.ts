@@ -1,0 +1,255 @@
+// Tests a remote node through the faults of its link, its owner, its daemon and its machine.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
+import type { CoordinatorRequest } from "../../../../runtime/services/messages.ts";
+import { CONNECTION, configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+
+/** `web` runs on r1, which n2 owns. n1 is the coordinator. */
+function running(options = {}): RemoteCluster {
+  const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n2"), ...options })).form();
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.owner, 2);
+  return cluster;
+}
+
+function change(cluster: RemoteCluster, section: string, name: string, id: string, attributes: Record<string, string>) {
+  const path = [{ name: "configuration" }, { name: section }, { name, id }];
+  const request = { id: `at-${cluster.nowMs}`, who: "test", why: "test", edits: [{ edit: "set", path, attributes }] };
+  cluster.input(3, { type: "change", request } as never);
+}
+
+const moveConnection = (cluster: RemoteCluster, node: string) =>
+  change(cluster, "constraints", "rsc_location", "prefer", { node });
+
+function request(cluster: RemoteCluster, fields: object): void {
+  cluster.input(3, { type: "request", request: { id: "request", who: "test", ...fields } as CoordinatorRequest });
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.answers.get("request")?.outcome, "done");
+}
+
+/** `web` was started once, never stopped, and is still monitored. */
+function assertUndisturbed(cluster: RemoteCluster): void {
+  cluster.run(120_000);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.count({ action: "start", resource: "web" }), 1);
+  assert.equal(cluster.count({ action: "stop", resource: "web" }), 0);
+  assert.equal(cluster.count({ action: "power-off", node: "r1" }), 0);
+
+  cluster.node(4).services.delete("web");
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"], "its crash is noticed");
+  assert.deepEqual(cluster.doubles, []);
+}
+
+describe("no service is disturbed", () => {
+  test("by a broken link", () => {
+    const cluster = running();
+    cluster.breakLinks();
+    assertUndisturbed(cluster);
+  });
+
+  test("by a silence shorter than the timeout", () => {
+    const cluster = running();
+    cluster.cut.add(2);
+    cluster.run(DETECTION_MS / 4);
+    cluster.cut.clear();
+    assertUndisturbed(cluster);
+  });
+
+  test("by a move of the connection", () => {
+    const cluster = running();
+    moveConnection(cluster, "n3");
+    assertUndisturbed(cluster);
+    assert.equal(cluster.owner, 3);
+  });
+
+  test("by a move to a member that cannot reach the node, which gets it once it can", () => {
+    const cluster = running();
+    cluster.cut.add(3);
+    moveConnection(cluster, "n3");
+    cluster.run(120_000);
+    assert.notEqual(cluster.owner, 3);
+    cluster.cut.clear();
+    assertUndisturbed(cluster);
+    assert.equal(cluster.owner, 3);
+  });
+
+  test("by the loss of the owner", () => {
+    const cluster = running();
+    cluster.kill(2);
+    cluster.view([1, 3]);
+    assertUndisturbed(cluster);
+  });
+
+  test("by a restart of the daemon that keeps the services", () => {
+    const cluster = running();
+    cluster.tellDaemon({ type: "shutdown", keepsServices: true });
+    cluster.run(2 * DETECTION_MS);
+    assert.equal(cluster.node(4).exit?.code, 0);
+    cluster.startDaemon();
+    assertUndisturbed(cluster);
+  });
+
+  test("by a cleanup of everything", () => {
+    const cluster = running();
+    request(cluster, { request: "cleanup" });
+    assertUndisturbed(cluster);
+  });
+
+  test("by a daemon that remembers a later epoch than the cluster", () => {
+    const cluster = new RemoteCluster(configuration());
+    cluster.ownership = { epoch: 2 ** 50, owner: "n9" };
+    cluster.startDaemon();
+    cluster.form().run(60_000);
+    assert.deepEqual(cluster.where("web"), ["r1"]);
+    assert.equal(cluster.count({ action: "power-off" }), 0);
+  });
+});
+
+describe("a slow start runs once", () => {
+  function starting(owner: string): RemoteCluster {
+    const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", owner) }));
+    cluster.agentMs.set("start web", 8_000);
+    cluster.view([1, 2, 3]);
+    cluster.run(SETTLE_MS, () => cluster.where("web").length > 0);
+    assert.deepEqual(cluster.where("web"), ["r1"]);
+    return cluster;
+  }
+
+  test("if the link breaks", () => {
+    const cluster = starting("n2");
+    cluster.breakLinks();
+    cluster.agentMs.clear();
+    assertUndisturbed(cluster);
+  });
+
+  test("if the coordinator is its owner and dies, even though it would now be placed elsewhere", () => {
+    const cluster = starting("n1");
+    cluster.kill(1);
+    cluster.view([2, 3]);
+    change(cluster, "constraints", "rsc_location", "web-r1", { node: "n3" });
+    cluster.run(60_000);
+    assert.deepEqual(cluster.where("web"), ["n3"]);
+    assert.equal(cluster.count({ action: "start", node: "r1" }), 1);
+    assert.equal(cluster.count({ action: "power-off", node: "r1" }), 0);
+    assert.deepEqual(cluster.doubles, []);
+  });
+});
+
+describe("a remote node is fenced before its services recover, and returns by itself", () => {
+  function assertFenced(cluster: RemoteCluster, withinMs: number): void {
+    const sinceMs = cluster.nowMs;
+    cluster.run(withinMs);
+    const fencedMs = cluster.whenDone({ action: "power-off", node: "r1" }, sinceMs) ?? assert.fail("not fenced");
+    assert.ok((cluster.whenDone({ action: "start", resource: "web" }, sinceMs) ?? 0) > fencedMs);
+
+    cluster.run(300_000);
+    assert.equal(cluster.whenEvent({ code: "start-failed" }, fencedMs + 1), undefined);
+    cluster.cut.clear();
+    cluster.startDaemon({ boots: true });
+    cluster.run(SETTLE_MS);
+    assert.deepEqual(cluster.where("web"), ["r1"]);
+    assert.equal(cluster.count({ action: "power-off" }), 1);
+    assert.deepEqual(cluster.doubles, []);
+  }
+
+  test("after a silence", () => {
+    const cluster = running();
+    for (const id of [1, 2, 3]) cluster.cut.add(id);
+    assertFenced(cluster, DETECTION_MS + 500);
+    assert.notEqual(cluster.whenEvent({ code: "remote-lost", node: "r1" }), undefined);
+  });
+
+  test("after a crash of its daemon", () => {
+    const cluster = running();
+    cluster.startDaemon();
+    assertFenced(cluster, 1_000);
+  });
+
+  test("with reconnect_interval", () => {
+    const parameters = `<instance_attributes id="p"><nvpair id="p1" name="reconnect_interval" value="60s"/></instance_attributes>`;
+    const cluster = running({ connection: CONNECTION.replace("<operations>", `${parameters}<operations>`) });
+    cluster.silence(4);
+    assertFenced(cluster, DETECTION_MS + 500);
+  });
+
+  test("on request", () => {
+    const cluster = running();
+    cluster.input(3, {
+      type: "request",
+      request: { id: "fence", who: "test", request: "fence", node: "r1", action: "reboot" },
+    });
+    assertFenced(cluster, 1_000);
+  });
+
+  test("if it runs a service when the cluster starts, but cannot be reached", () => {
+    const cluster = new RemoteCluster(configuration());
+    cluster.node(4).services.set("web", "running");
+    cluster.silence(4);
+    cluster.view([1, 2, 3]);
+    assertFenced(cluster, 200_000);
+  });
+});
+
+test("a service that runs there when the cluster starts is found, and not started a second time", () => {
+  const cluster = new RemoteCluster(configuration().replace('node="r1" score="500"', 'node="n1" score="500"'));
+  cluster.node(4).services.set("web", "running");
+  cluster.form();
+  assert.deepEqual(cluster.where("web"), ["n1"]);
+  assert.deepEqual(cluster.doubles, []);
+});
+
+test("a daemon that is stopped has its services moved first, is not fenced, and gets them back", () => {
+  const cluster = running();
+  cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+  cluster.run(300_000);
+  assert.equal(cluster.node(4).exit?.code, 0);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+
+  cluster.startDaemon();
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.count({ action: "power-off" }), 0);
+  assert.equal(cluster.whenEvent({ code: "start-failed" }), undefined);
+});
+
+test("a machine that reboots within the timeout is not fenced, and its service starts again", () => {
+  const cluster = running();
+  cluster.startDaemon({ boots: true });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.count({ action: "power-off" }), 0);
+});
+
+test("attributes come from its agents and from operators, and outlast its owner", () => {
+  const cluster = running();
+  cluster.tellDaemon({ type: "attribute", name: "load", value: "7", dampeningMs: 0 });
+  request(cluster, { request: "attribute", node: "r1", name: "rack", value: "b", dampeningMs: 0 });
+  cluster.kill(2);
+  cluster.view([1, 3]);
+  cluster.run(SETTLE_MS);
+
+  const { cib } = cluster.node(3).machine;
+  assert.deepEqual([transientAttribute(cib, "r1", "load"), transientAttribute(cib, "r1", "rack")], ["7", "b"]);
+});
+
+test("a guest is fenced by a restart of its machine, without a fence device", () => {
+  const connection = `<primitive id="vm" class="ocf" provider="systole" type="dummy">
+<meta_attributes id="m"><nvpair id="m1" name="remote-node" value="r1"/></meta_attributes></primitive>`;
+  const cluster = running({ connection, constraints: prefer("vm", "n2") });
+  cluster.onAgentCall = (_, { verb, resource }) => {
+    if (resource.id === "vm" && verb === "stop") cluster.kill(4);
+    if (resource.id === "vm" && verb === "start") cluster.after(3_000, () => cluster.startDaemon({ boots: true }));
+    return undefined;
+  };
+
+  cluster.silence(4);
+  cluster.run(120_000);
+  assert.equal(cluster.count({ action: "start", resource: "vm" }), 2);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.count({ action: "power-off" }), 0);
+  assert.equal(cluster.whenEvent({ code: "restless" }), undefined);
+  assert.deepEqual(cluster.doubles, []);
+});
