@@ -43,3 +43,14 @@ test("a server that lives and cannot be reached is a failure, not a stopped serv
     failed: "PING failed: No such file or directory",
   });
 });
+
+for (const stderr of ["Error: Connection reset by peer\n", "Error: Broken pipe\n"]) {
+  test(`a server that hangs up is busy, not failed: ${stderr.trim()}`, async () => {
+    const world = createFakeWorld({ commands: { "redis-cli": () => ({ code: 1, stderr }) } });
+    await world.context(parameters).daemon.start("redis-server");
+    assert.deepEqual(await agent.spec.monitor(world.context(parameters)), {
+      state: "running",
+      degraded: "It has too many clients.",
+    });
+  });
+}
