@@ -45,6 +45,8 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "member-replace": "change",
   "member-remove": "change",
   "key-change": "change",
+  "remote-invite": "change",
+  "remote-revoke": "change",
   /** A backup contains secrets. */
   backup: "change",
   /** The output of a service may contain secrets and personal data. */

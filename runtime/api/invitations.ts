@@ -1,32 +1,27 @@
-// Join server: while a token is valid, a new machine receives the key and the configuration, and is added to the roster.
+// Invitations of members: while a token is valid, a new machine receives the key and the configuration, and is added to the roster.
 // The secret stays on the node that issued the token. The log names the one valid invitation, so a newer one or a new key revokes it everywhere.
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { once } from "node:events";
-import type { Server, TLSSocket } from "node:tls";
 import { Compile } from "typebox/schema";
 import { given } from "../kernel/objects.ts";
 import type { NodeEntry } from "../model/node-list.ts";
 import { keyStateOf, replacementOf, rosterOf } from "../model/records/roster.ts";
 import { type AddressRequest, completeLinks, refuseOtherBackend } from "../node/config/addresses.ts";
-import { type ConfiguredNode, readConfigText } from "../node/config/config.ts";
+import { readConfigText } from "../node/config/config.ts";
 import { readKeyFile } from "../node/config/key.ts";
 import { withNode, withNodes, withReleasedKeys } from "../node/config/node-file.ts";
 import { epochMs } from "../os/clock.ts";
-import { errorText, SystoleError } from "../os/errors.ts";
+import { SystoleError } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import {
-  formatToken,
   JOIN_IDENTITY,
-  JOIN_TLS,
   type JoinRequest,
   type JoinResponse,
   joinRequestSchema,
-  MAX_JOIN_CHARACTERS,
   SECRET_BYTES,
-  type Token,
 } from "../protocol/joining.ts";
+import type { JoinServer, Offer } from "./joining/server.ts";
 import {
   addMember,
   clusterNodes,
@@ -37,14 +32,11 @@ import {
   waitUntilWritten,
 } from "./members.ts";
 
-/** A joining machine sends its request at once. */
-const REQUEST_TIMEOUT_MS = 30_000;
-const MAX_CONNECTIONS = 8;
-
 const isJoinRequest = Compile(joinRequestSchema);
 
 export interface InvitationsDeps extends MembersDeps {
   readonly log: Pick<Log, "write">;
+  readonly joinServer: JoinServer;
 }
 
 /** `id` identifies it in the log; `who` issued it. */
@@ -93,23 +85,17 @@ export class Invitations {
   }
 
   async #open({ who, forMs }: ApiParams<"invite">, replaces?: string): Promise<ApiResult<"invite">> {
-    const { log, config, host } = this.#deps;
+    const { log, joinServer, host } = this.#deps;
     const id = randomUUID();
     await commit(this.#deps, who, { command: "invite", invitation: id });
     this.close();
-    const secret = randomBytes(SECRET_BYTES);
-    const { createServer } = await import("node:tls");
-    const pskCallback = (_socket: TLSSocket, identity: string) => (identity === JOIN_IDENTITY ? secret : null);
-    const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: REQUEST_TIMEOUT_MS }, (socket) =>
-      this.#serve(socket, { id, who, replaces }),
-    );
-    server.maxConnections = MAX_CONNECTIONS;
-    // A client without the secret. It reports the failure itself.
-    server.on("tlsClientError", () => undefined);
-    const { address, port } = await listenOnFirst(server, config.self.links);
-    server.on("error", (error) =>
-      log.write("warn", `A new machine could not connect: ${errorText(error)}`, { code: "invited" }),
-    );
+
+    const offer: Offer = {
+      identity: JOIN_IDENTITY,
+      secret: randomBytes(SECRET_BYTES),
+      respond: (request, from) => this.#enqueue(() => this.#admit(checked(request), from, { id, who, replaces })),
+    };
+    const token = await joinServer.open(offer);
     const timer = setTimeout(() => this.close(), forMs).unref();
     // This only closes the port. The coordinator refuses a revoked token even if this node has not seen the revocation.
     let wasCurrent = false;
@@ -123,38 +109,10 @@ export class Invitations {
     this.#closeCurrent = () => {
       clearTimeout(timer);
       stopListening();
-      server.close();
+      joinServer.withdraw(offer);
     };
     log.write("info", `New machines may join for ${Math.round(forMs / 60_000)} minutes (${who}).`, { code: "invited" });
-    return { token: formatToken({ address, port, secret }), untilEpochMs: epochMs() + forMs };
-  }
-
-  #serve(socket: TLSSocket, invitation: Invitation): void {
-    let text = "";
-    socket.setEncoding("utf8").setTimeout(REQUEST_TIMEOUT_MS, () => socket.destroy());
-    socket.on("error", () => socket.destroy());
-    socket.on("data", (part: string) => {
-      text += part;
-      if (text.length > MAX_JOIN_CHARACTERS) socket.destroy();
-      if (!text.endsWith("\n")) return;
-      const line = text;
-      text = "";
-      const queuedResponse = this.#queue.then(() => this.#respond(line, socket.remoteAddress ?? "", invitation));
-      this.#queue = queuedResponse;
-      void queuedResponse.then((response) => socket.end(`${JSON.stringify(response)}\n`));
-    });
-  }
-
-  /** Never rejects. */
-  async #respond(line: string, from: string, invitation: Invitation): Promise<JoinResponse> {
-    try {
-      const request: unknown = JSON.parse(line);
-      if (!isJoinRequest.Check(request))
-        throw new SystoleError("request-invalid", "This release does not understand the join request.");
-      return await this.#admit(request, from.replace(/^::ffff:/, ""), invitation);
-    } catch (error) {
-      return { refused: errorText(error) };
-    }
+    return { token, untilEpochMs: epochMs() + forMs };
   }
 
   async #admit({ node, links }: JoinRequest, from: string, invitation: Invitation): Promise<JoinResponse> {
@@ -204,18 +162,7 @@ function refuseLoneSurvivor(deps: MembersDeps, { id, name }: NodeEntry): void {
   throw new SystoleError("members-refused", text);
 }
 
-/** Listens on the first link whose address this machine has. Prefers the link's own port number, which a firewall is likely to allow. */
-async function listenOnFirst(server: Server, links: ConfiguredNode["links"]): Promise<Omit<Token, "secret">> {
-  let failure: unknown;
-  for (const { address, port } of links.flatMap((link) => [link, { ...link, port: 0 }])) {
-    try {
-      await once(server.listen({ host: address, port }), "listening");
-      const at = server.address();
-      return { address, port: typeof at === "object" && at !== null ? at.port : port };
-    } catch (error) {
-      failure = error;
-    }
-  }
-  const text = `This node cannot listen for joining machines on any of its addresses (${errorText(failure)}). Run the command on another node.`;
-  throw new SystoleError("members-refused", text);
+function checked(request: unknown): JoinRequest {
+  if (isJoinRequest.Check(request)) return request;
+  throw new SystoleError("request-invalid", "This release does not understand the join request.");
 }

@@ -32,6 +32,7 @@ import { findPlugin, listPlugins } from "./plugins/catalogue.ts";
 import * as plugins from "./plugins/install.ts";
 import { renameParameters } from "./plugins/rename.ts";
 import { readStatus } from "./read-status.ts";
+import * as remotes from "./remote/nodes.ts";
 import { listActions, runAction } from "./resources/action.ts";
 import * as control from "./resources/control.ts";
 import { createDevice, createResource } from "./resources/create.ts";
@@ -61,6 +62,7 @@ export type { Connection } from "./connection.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export type { ParameterChange } from "./plugins/parameter-changes.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
+export { joinAsRemote } from "./remote/join.ts";
 export type { CreateOptions } from "./resources/create.ts";
 export type { LogNotice } from "./resources/log-sources.ts";
 export type { LogEntry, LogLine, LogOptions } from "./resources/logs.ts";
@@ -95,6 +97,7 @@ export async function connect({ socket, connection, who = thisUser() }: ConnectO
   checkArguments(cluster.plugins, SIGNATURES.plugins);
   checkArguments(cluster.options, SIGNATURES.options);
   checkArguments(cluster.alerts, SIGNATURES.alerts);
+  checkArguments(cluster.remotes, SIGNATURES.remotes);
   checkArguments(cluster.secrets, SIGNATURES.secrets);
   checkArguments(cluster.cib, SIGNATURES.cib);
   checkArguments(cluster.config, SIGNATURES.config);
@@ -187,6 +190,13 @@ function nodeOperations(session: Session) {
       remove: members.removeMember.bind(null, session),
       invite: members.invite.bind(null, session),
       rotateKey: members.rotateKey.bind(null, session),
+    },
+    remotes: {
+      list: remotes.listRemoteNodes.bind(null, session),
+      add: remotes.addRemoteNode.bind(null, session),
+      invite: remotes.inviteRemoteNode.bind(null, session),
+      revoke: remotes.revokeRemoteKey.bind(null, session),
+      remove: remotes.removeRemoteNode.bind(null, session),
     },
     fencing: {
       status: fencing.fencingStatus.bind(null, session),

@@ -127,6 +127,21 @@ export const SIGNATURES = {
     setDefault: ["of, name, value, options", Type.Enum(["resources", "operations"]), text, textOrUndefined, force],
   },
   alerts: { delete: ["id", text] },
+  remotes: {
+    add: [
+      "name, options",
+      text,
+      options({
+        server: text,
+        port: Type.Integer({ minimum: 1, maximum: 65_535 }),
+        reconnectInterval: text,
+        validForMs: Type.Integer(),
+      }),
+    ],
+    invite: ["name, options", text, options({ validForMs: Type.Integer() })],
+    revoke: ["name, options", text, options(applying)],
+    remove: ["name, options", text, options(applying)],
+  },
   secrets: { set: ["name, value", text, text], delete: ["name, options", text, force] },
   cib: { undo: ["number", Type.Integer()] },
   config: { load: ["file, options", text, force] },

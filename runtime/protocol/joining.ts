@@ -1,6 +1,7 @@
 // Join protocol: a new machine fetches the key and the configuration over TLS, with the token's secret as the pre-shared key.
 // It needs no certificate and has forward secrecy: recorded traffic stays secret even if the token leaks later.
 
+import { createHash } from "node:crypto";
 import type { ConnectionOptions } from "node:tls";
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -13,14 +14,20 @@ export const JOIN_TLS = {
   maxVersion: "TLSv1.2",
 } as const satisfies ConnectionOptions;
 
-/** The PSK identity. */
+/** The PSK identity of a joining member. */
 export const JOIN_IDENTITY = "systole-join";
+
+/** The PSK identity of a joining remote node. It is sent in the clear, and selects one of several open invitations. */
+export function remoteJoinIdentity(secret: Uint8Array): string {
+  return `systole-remote-${createHash("sha256").update("identity\0").update(secret).digest("hex").slice(0, 32)}`;
+}
 
 /** Limit for a request or a response, each of which is one line. */
 export const MAX_JOIN_CHARACTERS = 4 * 1024 * 1024;
 
 const SECRET_BYTES = 24;
 const closed = { additionalProperties: false } as const;
+const key = Type.String({ pattern: "^[0-9a-f]{64}$" });
 const { name, links } = nodeListSchema.items.properties;
 
 /** Without `links`, the connection's source address is used. */
@@ -39,7 +46,7 @@ export const joinRequestSchema = Type.Object(
 export const joinResponseSchema = Type.Union([
   Type.Object({
     cluster: Type.String(),
-    key: Type.String({ pattern: "^[0-9a-f]{64}$" }),
+    key,
     config: Type.String(),
     /** For a machine that replaces a node. `config` has the name of that node, whichever was requested. */
     generation: Type.Optional(Type.Integer({ minimum: 1 })),
@@ -49,6 +56,22 @@ export const joinResponseSchema = Type.Union([
 
 export type JoinRequest = Static<typeof joinRequestSchema>;
 export type JoinResponse = Static<typeof joinResponseSchema>;
+
+/** A remote node asks who it is, and then hands over the key that its daemon has. */
+export const remoteJoinRequestSchema = Type.Union([
+  Type.Object({ step: Type.Literal("describe") }, closed),
+  Type.Object({ step: Type.Literal("finish"), key }, closed),
+]);
+
+/** `isUncertain`: the key may have been stored. */
+const refusal = Type.Object({ refused: Type.String(), isUncertain: Type.Optional(Type.Boolean()) });
+const description = Type.Object({ cluster: Type.String(), node: name, port: links.items.properties.port });
+
+export const remoteDescriptionSchema = Type.Union([description, refusal]);
+export const remoteOutcomeSchema = Type.Union([Type.Object({ isOnline: Type.Boolean() }), refusal]);
+
+export type RemoteDescription = Static<typeof description>;
+export type RemoteJoinResponse = Static<typeof remoteDescriptionSchema> | Static<typeof remoteOutcomeSchema>;
 
 export interface Token {
   readonly address: string;

@@ -2,6 +2,7 @@
 
 import { connect } from "node:tls";
 import { Compile } from "typebox/schema";
+import { tryParseJson } from "../../model/values/text.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import {
   JOIN_IDENTITY,
@@ -26,30 +27,47 @@ export async function requestJoin(
   token: Token,
   request: JoinRequest,
 ): Promise<Exclude<JoinResponse, { refused: string }>> {
+  const call = { identity: JOIN_IDENTITY, request, invite: "systole cluster invite" };
+  const response = await callInviter(token, call, responseValidator);
+  if ("refused" in response) throw new SystoleError("members-refused", response.refused);
+  return response;
+}
+
+interface JoinCall {
+  readonly identity: string;
+  readonly request: object;
+  /** The command that creates another token. */
+  readonly invite: string;
+}
+
+/** @throws SystoleError `no-answer`, `reply-invalid` */
+export async function callInviter<Response>(
+  token: Token,
+  { identity, request, invite }: JoinCall,
+  validator: { Check(value: unknown): value is Response },
+): Promise<Response> {
   const { address, port } = token;
-  const text = await exchange(token, `${JSON.stringify(request)}\n`).catch((error: unknown) => {
-    throw new SystoleError("no-answer", formatFailure(error, `${address} port ${port}`));
+  const text = await exchange(token, identity, `${JSON.stringify(request)}\n`).catch((error: unknown) => {
+    throw new SystoleError("no-answer", formatFailure(error, `${address} port ${port}`, invite));
   });
-  const parsedResponse: unknown = text === "" ? undefined : JSON.parse(text);
-  if (!responseValidator.Check(parsedResponse)) {
-    const how = "Install the release of the other nodes on this machine, and try again.";
-    throw new SystoleError("reply-invalid", `The response of ${address} cannot be parsed. ${how}`);
-  }
-  if ("refused" in parsedResponse) throw new SystoleError("members-refused", parsedResponse.refused);
-  return parsedResponse;
+
+  const response = tryParseJson(text);
+  if (validator.Check(response)) return response;
+  const how = "Install the release of the other nodes on this machine, and try again.";
+  throw new SystoleError("reply-invalid", `The response of ${address} cannot be parsed. ${how}`);
 }
 
 /** A wrong secret fails in the TLS handshake. */
-function formatFailure(error: unknown, where: string): string {
+function formatFailure(error: unknown, where: string, invite: string): string {
   const code = systemCode(error);
   if (code.startsWith("ERR_SSL"))
-    return `The node at ${where} does not know this token. Copy the whole token, or create a new one there: systole cluster invite`;
+    return `The node at ${where} does not know this token. Copy the whole token, or create a new one there: ${invite}`;
   if (code === "ECONNREFUSED")
-    return `No node accepts joins at ${where}: the token has expired, or a newer invitation or a new key has revoked it. Create a new one: systole cluster invite`;
+    return `No node accepts joins at ${where}: the token has expired, or a newer invitation or a new key has revoked it. Create a new one: ${invite}`;
   return `The node at ${where} cannot be reached over TCP (${errorText(error)}). Check the network and the firewall.`;
 }
 
-function exchange({ address, port, secret }: Token, request: string): Promise<string> {
+function exchange({ address, port, secret }: Token, identity: string, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     let response = "";
     const socket = connect({
@@ -59,7 +77,7 @@ function exchange({ address, port, secret }: Token, request: string): Promise<st
       timeout: TIMEOUT_MS,
       // The pre-shared key authenticates both sides; there are no certificates.
       checkServerIdentity: () => undefined,
-      pskCallback: () => ({ psk: secret, identity: JOIN_IDENTITY }),
+      pskCallback: () => ({ psk: secret, identity }),
     });
     socket.setEncoding("utf8");
     socket.once("secureConnect", () => socket.write(request));

@@ -32,7 +32,7 @@ export interface LaunchOptions {
   readonly who?: string;
 }
 
-type Command = readonly [program: string, ...args: string[]];
+export type Command = readonly [program: string, ...args: string[]];
 
 export interface LaunchedNode {
   readonly members: number;
@@ -98,16 +98,36 @@ async function awaitQuorum(session: Session): Promise<number> {
 }
 
 async function startProcess(config: NodeConfig, command: Command, who: string) {
-  const logFile = join(config.baseDirectory, "node.log");
-  const hasUnit = config.file === join(DEFAULT_DIRECTORY, "node.json") && existsSync("/run/systemd/system");
-  const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", "systole"], { stdio: "ignore" }).status === 0;
-  const exited = byUnit ? undefined : spawnDetached([...command, "node", config.file], logFile);
-  const connection = await awaitSocket(config, START_TIMEOUT_MS, exited);
-  if (connection !== undefined)
-    return { session: createSession(connection, who), logFile: byUnit ? undefined : logFile };
+  const { ready, logFile } = await startService({
+    unit: "systole",
+    isDefaultFile: config.file === join(DEFAULT_DIRECTORY, "node.json"),
+    command: [...command, "node", config.file],
+    logFile: join(config.baseDirectory, "node.log"),
+    awaitReady: (exited) => awaitSocket(config, START_TIMEOUT_MS, exited),
+  });
+  return { session: createSession(ready, who), logFile };
+}
+
+interface Service<Ready> {
+  readonly unit: string;
+  /** The unit reads the same configuration file as `command`. */
+  readonly isDefaultFile: boolean;
+  readonly command: Command;
+  readonly logFile: string;
+  /** Undefined if it has not started. */
+  awaitReady(exited: AbortSignal | undefined): Promise<Ready | undefined>;
+}
+
+/** `logFile` is undefined if it runs as the unit. @throws SystoleError `not-running` */
+export async function startService<Ready>({ unit, isDefaultFile, command, logFile, awaitReady }: Service<Ready>) {
+  const hasUnit = isDefaultFile && existsSync("/run/systemd/system");
+  const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", unit], { stdio: "ignore" }).status === 0;
+  const ready = await awaitReady(byUnit ? undefined : spawnDetached(command, logFile));
+  if (ready !== undefined) return { ready, logFile: byUnit ? undefined : logFile };
+
   const details =
     byUnit || !existsSync(logFile) ? [] : readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-LOG_LINES);
-  const text = `The files are written, but the node does not start. Its log says why: ${byUnit ? "journalctl -u systole" : logFile}`;
+  const text = `The files are written, but the node does not start. Its log says why: ${byUnit ? `journalctl -u ${unit}` : logFile}`;
   throw new SystoleError("not-running", text, { details });
 }
 

@@ -39,7 +39,7 @@ function nameOf(options: MachineOptions): string {
   return checkedName(options.node ?? hostname().split(".")[0] ?? "", "Name this machine with --node");
 }
 
-function checkedName(name: string, remedy: string): string {
+export function checkedName(name: string, remedy: string): string {
   if (new RegExp(NAME).test(name)) return name;
   const text = `"${name}" cannot be a name, so nothing was changed. ${remedy}: up to 64 letters, digits, ".", "_" and "-", with a letter or digit at both ends.`;
   throw new SystoleError("usage", text);
@@ -56,6 +56,14 @@ function newConfigPath(options: MachineOptions): string {
     throw refused(
       "file-exists",
       `${file} exists already: this machine belongs to a cluster. Nothing was changed. ${remedy}.`,
+    );
+  }
+  const remoteFile = join(directory, "remote.json");
+  if (existsSync(remoteFile)) {
+    const remedy = `Remove it from its cluster with "systole remote remove", and delete the file`;
+    throw refused(
+      "file-exists",
+      `${remoteFile} exists: this machine is a remote node. Nothing was changed. ${remedy}.`,
     );
   }
   const left = [join(directory, KEY), join(data, STORE_DIRECTORY)].filter((path) => existsSync(path));
@@ -93,7 +101,7 @@ function ownLinks(options: MachineOptions): Required<Link>[] {
   throw new SystoleError("usage", text);
 }
 
-function makeDirectory(path: string): void {
+export function makeDirectory(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     accessSync(path, constants.W_OK);

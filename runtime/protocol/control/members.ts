@@ -24,8 +24,8 @@ const newNodeSchema = Type.Object(
 /** Long enough to set up the machines. */
 export const MAX_INVITATION_MS = 24 * 60 * 60_000;
 
-const invitationMs = Type.Integer({ minimum: 1_000, maximum: MAX_INVITATION_MS });
-const invitation = Type.Object({ token: Type.String(), untilEpochMs: Type.Number() }, closed);
+export const invitationMsSchema = Type.Integer({ minimum: 1_000, maximum: MAX_INVITATION_MS });
+export const invitationSchema = Type.Object({ token: Type.String(), untilEpochMs: Type.Number() }, closed);
 
 const changedNodes = { nodes: Type.Array(Type.String()), absent: Type.Array(Type.String()) };
 
@@ -45,8 +45,8 @@ export const MEMBER_METHODS = {
   },
   /** Issues a token with which new machines can join until it expires. Revokes the previous token. */
   invite: {
-    params: Type.Object({ who: text, forMs: invitationMs }, closed),
-    result: invitation,
+    params: Type.Object({ who: text, forMs: invitationMsSchema }, closed),
+    result: invitationSchema,
   },
   /** Changes the addresses of nodes. Those in `pending` change when the offline nodes in `awaited` are back. */
   "member-address": {
@@ -64,8 +64,8 @@ export const MEMBER_METHODS = {
   },
   /** Shuts out the machine of a node that is down, and issues a token with which a new one takes its place. */
   "member-replace": {
-    params: Type.Object({ who: text, node: id, forMs: invitationMs }, closed),
-    result: invitation,
+    params: Type.Object({ who: text, node: id, forMs: invitationMsSchema }, closed),
+    result: invitationSchema,
   },
   /** Removes a stopped node. */
   "member-remove": {

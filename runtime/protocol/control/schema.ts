@@ -48,6 +48,7 @@ import {
   signature,
   verificationSchema,
 } from "./plugins.ts";
+import { REMOTE_METHODS } from "./remote-nodes.ts";
 import { SECRET_METHODS } from "./secrets.ts";
 import { statusSchema } from "./status.ts";
 import { tracedCallSchema } from "./traced-calls.ts";
@@ -319,6 +320,7 @@ export const API = {
   },
   ...MEMBER_METHODS,
   ...SECRET_METHODS,
+  ...REMOTE_METHODS,
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,

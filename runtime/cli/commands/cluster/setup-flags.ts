@@ -21,8 +21,8 @@ export interface ClusterFlags {
 /** The commands write these themselves. */
 const RESERVED: readonly (keyof ConfigFile)[] = ["cluster", "node", "nodes", "keyFile"];
 
-function schemaAt(path: readonly string[]): TSchema {
-  let schema: TSchema = configSchema;
+function schemaAt(path: readonly string[], file: TSchema): TSchema {
+  let schema = file;
   for (const key of path) {
     const known: Readonly<Record<string, TSchema>> = Type.IsObject(schema) ? schema.properties : {};
     const inner: TSchema | undefined = Type.IsRecord(schema)
@@ -37,9 +37,9 @@ function schemaAt(path: readonly string[]): TSchema {
   return schema;
 }
 
-function checked(key: string, value: unknown, source: string): Setting {
+function checked(key: string, value: unknown, source: string, file: TSchema = configSchema): Setting {
   const path = key.split(".");
-  const [isValid, [first]] = Compile(schemaAt(path)).Errors(value);
+  const [isValid, [first]] = Compile(schemaAt(path, file)).Errors(value);
   if (!isValid) throw usage(`${source} is invalid: ${key} ${first?.message ?? "has another type"}.`);
   return { path, value };
 }
@@ -53,7 +53,7 @@ function jsonOrText(text: string): unknown {
 }
 
 /** Reads `--set KEY=VALUE`. A string key takes the value literally; all others take JSON. */
-export function readSettings(pairs: readonly string[] = []): Setting[] {
+export function readSettings(pairs: readonly string[] = [], file: TSchema = configSchema): Setting[] {
   return pairs.map((pair) => {
     const [, key, text] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
     if (key === undefined || text === undefined)
@@ -61,7 +61,7 @@ export function readSettings(pairs: readonly string[] = []): Setting[] {
     const path = key.split(".");
     if (RESERVED.some((reserved) => reserved === path[0]))
       throw usage(`"${key}" cannot be given with --set: the command writes it.`);
-    return checked(key, Type.IsString(schemaAt(path)) ? text : jsonOrText(text), `--set ${key}`);
+    return checked(key, Type.IsString(schemaAt(path, file)) ? text : jsonOrText(text), `--set ${key}`, file);
   });
 }
 

@@ -1,6 +1,12 @@
 // Arguments and output of `systole cluster init`, `join` and `invite`.
 
-import { type LaunchedNode, type LaunchOptions, launchFirstNode, launchNode } from "../../../client/cluster/launch.ts";
+import {
+  type Command,
+  type LaunchedNode,
+  type LaunchOptions,
+  launchFirstNode,
+  launchNode,
+} from "../../../client/cluster/launch.ts";
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { initCluster, joinCluster, type MachineOptions } from "../../../client/cluster/setup.ts";
 import { setUnfenced } from "../../../client/cluster/unfenced.ts";
@@ -90,7 +96,12 @@ function machineOptions({ node, address = [], dir }: MachineFlags, settings: rea
 }
 
 function launchOptions(io: CliIo): LaunchOptions {
-  return { command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: callerOf(io) };
+  return { command: ownCommand(), who: callerOf(io) };
+}
+
+/** How to run this program again. */
+export function ownCommand(): Command {
+  return [process.execPath, ...process.execArgv, process.argv[1] ?? ""];
 }
 
 function printWritten(io: CliIo, options: MachineFlags, { file }: NodeConfig, notes: readonly string[]): void {
@@ -118,10 +129,15 @@ export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
   return ["Failover between two nodes needs a fence device: systole fence-device create"];
 }
 
-async function tokenText(io: CliIo, argument: string | undefined, file: string | undefined): Promise<string> {
+export async function tokenText(
+  io: CliIo,
+  argument: string | undefined,
+  file: string | undefined,
+  invite = "systole cluster invite",
+): Promise<string> {
   const source = file ?? argument;
   if (source === undefined || (argument !== undefined && file !== undefined)) {
-    const text = `Give the token once: as the argument, as "-" on stdin, or with --token-file. "systole cluster invite" makes one.`;
+    const text = `Give the token once: as the argument, as "-" on stdin, or with --token-file. "${invite}" makes one.`;
     throw new SystoleError("usage", text);
   }
   return file === undefined && source !== "-" ? source : readTokenFile(io, source);

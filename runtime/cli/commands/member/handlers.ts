@@ -120,9 +120,13 @@ export function readValidity(written: string): number {
   throw new SystoleError("usage", `"${written}" is not a duration. Write one such as 10min or 2h.`);
 }
 
-export function formatToken(where: string, { token, untilEpochMs }: { token: string; untilEpochMs: number }): string {
+export function formatToken(
+  where: string,
+  { token, untilEpochMs }: { token: string; untilEpochMs: number },
+  command = "systole cluster join",
+): string {
   const until = new Date(untilEpochMs).toISOString().replace("T", " ").slice(0, 16);
-  return `Run this on ${where}, until ${until} UTC:\n  systole cluster join ${token}`;
+  return `Run this on ${where}, until ${until} UTC:\n  ${command} ${token}`;
 }
 
 export async function runReplace(io: CliIo, options: ReplaceFlags, node: string): Promise<void> {

@@ -1,0 +1,193 @@
+// Adds, invites, lists and removes remote nodes, and revokes their keys.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { isMemberEntry, memberEntries, REMOTE_AGENT, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { deleteEdits } from "../../model/edits/remove.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
+import { invitationOf } from "../../model/records/remote-access.ts";
+import type { NodeState } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { epochMs } from "../../os/clock.ts";
+import { errorText, orThrow, refused, SystoleError } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { usableLevels } from "../../services/fence-coverage.ts";
+import { remoteState } from "../../services/remote/node-state.ts";
+import { Change } from "../change/change.ts";
+import type { Applied, ApplyOptions } from "../change/types.ts";
+import { checkedName } from "../cluster/setup.ts";
+import type { Connection } from "../connection.ts";
+import { stopResources } from "../resources/control.ts";
+import { createResource } from "../resources/create.ts";
+import { queryCib, type Session } from "../session.ts";
+
+const DEFAULT_VALIDITY_MS = 60 * 60_000;
+/** Every member syncs a file, and may be busy. */
+const KEY_TIMEOUT_MS = 60_000;
+/** The timeout is the detection time of the node. */
+const MONITOR = { interval: "10s", timeout: "5s" };
+
+export interface InviteOptions {
+  /** How long the token is valid. Default: an hour. */
+  readonly validForMs?: number;
+}
+
+export interface AddRemoteOptions extends InviteOptions {
+  /** The machine's address or host name. Default: the node's name. */
+  readonly server?: string;
+  readonly port?: number;
+  /** Such as "30s". */
+  readonly reconnectInterval?: string;
+}
+
+export interface RemoteInvitation extends ApiResult<"remote-invite"> {
+  readonly warnings: readonly string[];
+}
+
+export interface ListedRemoteNode {
+  readonly name: string;
+  /** `unconfigured`: only its key is left. */
+  readonly kind: "remote" | "guest" | "bundle" | "unconfigured";
+  readonly server?: string;
+  readonly port?: number;
+  readonly state: NodeState;
+  /** Absent if it has no key. */
+  readonly keyChangedEpochMs?: number;
+  /** Present while it has a valid token. */
+  readonly invitedUntilEpochMs?: number;
+  /** Why it cannot be fenced. */
+  readonly fenceGap?: string;
+}
+
+export async function listRemoteNodes(connection: Connection): Promise<ListedRemoteNode[]> {
+  const { cib } = await queryCib(connection);
+  const [nodes, keys] = [remoteNodes(cib), remoteKeyRecords(cib)];
+  const states = new Map(clusterStatus(cib).nodes.map(({ name, state }) => [name, state]));
+
+  return [...new Set([...nodes.keys(), ...keys.keys()])].map((name) => {
+    const { kind = "unconfigured", server, port } = nodes.get(name) ?? {};
+    const until = invitationOf(cib, name)?.untilEpochMs ?? 0;
+    const details = {
+      server,
+      port,
+      keyChangedEpochMs: keys.get(name)?.changedEpochMs,
+      invitedUntilEpochMs: until > epochMs() ? until : undefined,
+      fenceGap: fenceGap(cib, name),
+    };
+    return { name, kind, state: states.get(name) ?? "offline", ...given(details) };
+  });
+}
+
+/** A guest is fenced by stopping its machine. */
+function fenceGap(cib: Element, name: string): string | undefined {
+  const moment = momentNow();
+  if (remoteNodes(cib).get(name)?.kind !== "remote" || !propertiesOf(cib, moment).fencingEnabled) return undefined;
+
+  const members = memberEntries(cib).flatMap(({ attributes }) => attributes["uname"] ?? []);
+  return usableLevels(cib, moment, name, members).gap?.text;
+}
+
+/** Creates the connection, which stays disabled until the machine has joined with the token. */
+export async function addRemoteNode(
+  session: Session,
+  name: string,
+  { server = name, port, reconnectInterval, ...options }: AddRemoteOptions = {},
+): Promise<RemoteInvitation> {
+  checkedName(name, "Give the node another one");
+  if (remoteNodes((await queryCib(session)).cib).has(name))
+    throw refused("exists", `There is a node ${name} already. For a new token: systole remote invite ${name}`);
+
+  const creation = await createResource(session, {
+    id: name,
+    agent: REMOTE_AGENT,
+    parameters: { server, ...given({ port: port?.toString(), reconnect_interval: reconnectInterval }) },
+    monitor: MONITOR.interval,
+    operations: [{ name: "monitor", options: MONITOR }],
+    disabled: true,
+  });
+  await creation.apply();
+
+  return inviteRemoteNode(session, name, options).catch((error: unknown) => {
+    const details = [`${name} is added, but has no token. To get one: systole remote invite ${name}`];
+    throw refused(error instanceof SystoleError ? error.code : "refused", errorText(error), details);
+  });
+}
+
+/** Creates a token with which the machine of a remote or guest node gets its key, or replaces it while its services run. */
+export async function inviteRemoteNode(
+  session: Session,
+  node: string,
+  { validForMs: forMs = DEFAULT_VALIDITY_MS }: InviteOptions = {},
+): Promise<RemoteInvitation> {
+  checkedName(node, "Use the name of a node");
+  const request = { who: session.who, node, forMs };
+  const invitation = await session.call("remote-invite", request, { timeoutMs: KEY_TIMEOUT_MS });
+
+  const gap = fenceGap((await queryCib(session)).cib, node);
+  const warning = `${node} cannot be fenced, so its services will not fail over. ${gap}`;
+  return { ...invitation, warnings: gap === undefined ? [] : [warning] };
+}
+
+/** Moves the node's services away and disables its connection. Then it erases the key and the token. A guest must be stopped already. */
+export async function revokeRemoteKey(
+  session: Session,
+  node: string,
+  options: ApplyOptions = {},
+): Promise<ApiResult<"remote-revoke">> {
+  const { cib } = await queryCib(session);
+  requireKnown(cib, node);
+
+  if (remoteNodes(cib).get(node)?.kind === "remote") {
+    const { changed, summary, settled } = await stopResources(session, node).apply(options);
+    if (changed) options.onProgress?.({ kind: "step", text: summary });
+    await settled(options);
+  }
+  return session.call("remote-revoke", { who: session.who, node }, { timeoutMs: KEY_TIMEOUT_MS });
+}
+
+/** Like `revokeRemoteKey`, and then deletes the connection, the node's attributes and its status. */
+export async function removeRemoteNode(session: Session, node: string, options: ApplyOptions = {}): Promise<Applied> {
+  const { cib } = await queryCib(session);
+  requireKnown(cib, node);
+  // A removal that is refused must stop nothing.
+  orThrow(removalEdits(cib, node));
+
+  await revokeRemoteKey(session, node, options);
+  return new Change(session, { edit: (now) => removalEdits(now, node) }).apply(options);
+}
+
+function entryOf(cib: Element, node: string): Element | undefined {
+  return configuredNodes(cib).find((entry) => !isMemberEntry(entry) && entry.attributes["uname"] === node);
+}
+
+function requireKnown(cib: Element, node: string): void {
+  const names = [...remoteNodes(cib).keys(), ...remoteKeyRecords(cib).keys()];
+  const bundle = remoteNodes(cib).get(node)?.bundle;
+  if (bundle !== undefined) throw refused("refused", `${node} is a replica of ${bundle}. Change or delete the bundle.`);
+  if (names.includes(node) || (remoteState(cib, node) ?? entryOf(cib, node) ?? invitationOf(cib, node))) return;
+  throw refused("not-found", `There is no remote or guest node ${node}.${didYouMean(node, names)}`);
+}
+
+function removalEdits(cib: Element, node: string): EditResult {
+  const configured = remoteNodes(cib).get(node);
+  if (configured?.host !== undefined) {
+    const how = `Put ${node} in standby, and remove the meta attribute remote-node of ${configured.host}. Then run this command again.`;
+    return { refused: `${node} is still a guest node, so nothing was changed. ${how}`, code: "needed" };
+  }
+  const deletion = configured === undefined ? plan([], "") : deleteEdits(cib, node);
+  if ("refused" in deletion) return deletion;
+
+  const edits: CibEdit[] = [...deletion.edits];
+  const id = entryOf(cib, node)?.attributes["id"];
+  if (id !== undefined)
+    edits.push({ edit: "delete", path: [{ name: "configuration" }, { name: "nodes" }, { name: "node", id }] });
+  if (remoteState(cib, node) !== undefined)
+    edits.push({ edit: "delete", path: [{ name: "status" }, { name: "node_state", id: node }] });
+  return plan(edits, `${node} is removed, and its key is revoked.`, deletion.notes);
+}

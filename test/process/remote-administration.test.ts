@@ -1,0 +1,120 @@
+// Follows docs/remote-nodes.md on real processes: a machine joins as a remote node, gets a new key, restarts its daemon, is fenced, and is removed.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { formatXml } from "../../runtime/compat/xml.ts";
+import { hasFields } from "../events.ts";
+import { eventually } from "../eventually.ts";
+import { freePort } from "../free-port.ts";
+import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
+import { Machine, POWER_MARKER } from "../lab/machine.ts";
+import type { Scope } from "../scope.ts";
+
+const ADDRESS = "127.30.0.21";
+
+/** It lies beside the members, so that their fence device reaches it. */
+function remoteMachine(scope: Scope, cluster: Cluster): Machine {
+  const directory = join(cluster.directory, "r1");
+  mkdirSync(directory, { mode: 0o700 });
+  const node: ClusterNode = {
+    id: 21,
+    name: "r1",
+    directory,
+    configPath: join(directory, "remote.json"),
+    socketPath: join(directory, "control.sock"),
+    logPath: join(directory, "remote.log"),
+  };
+  const machine = new Machine(node, undefined);
+  scope.after(() => machine.dispose());
+  return machine;
+}
+
+async function begin(scope: Scope) {
+  const cluster = await Cluster.create(scope, { nodes: 2, config: { quorum: { twoNode: true } } });
+  const [one, two] = cluster.nodes;
+  assert.ok(one && two);
+  const machine = remoteMachine(scope, cluster);
+  const { directory, configPath } = machine.node;
+  await cluster.startAll();
+  await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
+  await cluster.runs(one, "app");
+
+  const json = async (on: ClusterNode, command: string) => JSON.parse(await cluster.sh(on, `systole ${command} --json`));
+  const joinWith = async (token: string, flags = "") => {
+    const command = `${POWER_MARKER}=${directory} systole remote join ${token} --dir ${directory} --json ${flags}`;
+    return JSON.parse((await cluster.attempt("client", command)).stdout);
+  };
+  const events = (code: string, node = "r1") => cluster.watch.events.filter((event) => hasFields(event, { code, node }));
+  const startDaemon = () => machine.start([process.execPath, PROGRAM, "remote", "run", configPath]);
+  const key = () => readFileSync(join(directory, "remote.key"), "utf8");
+  return { cluster, one, two, machine, json, joinWith, events, startDaemon, key };
+}
+
+test("a remote node is added, gets a new key, is fenced, and is removed", async (t) => {
+  const { cluster, one, two, machine, json, joinWith, events, startDaemon, key } = await begin(t);
+  const fences = () => cluster.watch.events.filter(({ kind }) => kind === "fence");
+  const isOnline = async () => (await json(one, "remote list")).nodes[0].state === "online";
+  const port = await freePort();
+  const { token } = await json(one, `remote add r1 --address ${ADDRESS}:${port}`);
+  await cluster.sh(one, "systole resource update r1 --op 'monitor interval=10s timeout=10s'");
+
+  await t.test("its token admits no member", async () => {
+    const directory = join(cluster.directory, "intruder");
+    await json(one, "cluster invite");
+    const result = await cluster.attempt("client", `systole cluster join ${token} --node n9 --dir ${directory} --json`);
+    assert.equal(JSON.parse(result.stdout).error.code, "no-answer");
+    assert.ok(!existsSync(join(directory, "cluster.key")));
+  });
+
+  await t.test("the cluster is unchanged until the daemon runs, and then the token is spent", async () => {
+    assert.equal((await joinWith(token, `--no-start --set listen.address=${ADDRESS}`)).state, "written");
+    assert.equal((await json(two, "remote list")).nodes[0].keyChangedEpochMs, undefined);
+
+    assert.equal((await joinWith(token)).state, "online");
+    assert.equal((await joinWith(token)).ok, false);
+    assert.notEqual(key(), readFileSync(join(cluster.directory, "cluster.key"), "utf8"));
+    await cluster.sh(one, "systole resource move app r1");
+    await cluster.runs(one, "app", (on) => on === "r1");
+    assert.deepEqual([fences(), cluster.status(one)?.failedOperations], [[], []]);
+  });
+
+  await t.test("a new key disturbs nothing, and both members have it", async () => {
+    const [before, earlier] = [key(), await json(one, "remote invite r1")];
+    const { token } = await json(two, "remote invite r1");
+    assert.equal((await joinWith(earlier.token)).error.code, "refused");
+    assert.equal(key(), before);
+
+    assert.equal((await joinWith(token)).state, "online");
+    assert.notEqual(key(), before);
+    for (const { name } of [one, two]) await cluster.sh(one, `systole resource move r1 ${name}`);
+    await cluster.runs(one, "r1", (on) => on === two.name);
+    assert.equal(await cluster.runs(one, "app"), "r1");
+    assert.deepEqual([fences(), events("remote-lost"), cluster.status(one)?.failedOperations], [[], [], []]);
+    await assert.rejects(cluster.client(one).call("remote-revoke", { who: "test", node: "r1" }), { code: "needed" });
+  });
+
+  await t.test("it is fenced when it hangs, and returns by itself", async () => {
+    await cluster.sh(one, "systole resource clear app && systole constraint location app prefers r1");
+    await machine.freeze();
+    await cluster.runs(one, "app", (on) => on !== "r1");
+    assert.deepEqual(await machine.processes(), []);
+
+    startDaemon();
+    await eventually(isOnline, "r1 is back");
+    await cluster.runs(one, "app", (on) => on === "r1");
+  });
+
+  await t.test("its removal moves the service, fences nothing and leaves nothing", async () => {
+    const before = fences().length;
+    await cluster.sh(one, "systole attribute set r1 rack 7");
+    await json(two, "remote remove r1");
+    await cluster.runs(one, "app", (on) => on !== "r1");
+
+    assert.deepEqual((await json(one, "remote list")).nodes, []);
+    const { element } = await cluster.client(one).call("cib-query", {});
+    assert.doesNotMatch(formatXml(element), /uname="r1"|remote\.r1|invited-r1/);
+    assert.equal(fences().length, before);
+  });
+});
