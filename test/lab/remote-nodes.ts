@@ -1,0 +1,141 @@
+// Real remote nodes for a cluster on loopback: a machine, a directory and an address for each. They join as a user's would, with an invitation.
+//
+//   const remotes = await RemoteNodes.create(cluster, { count: 2 });
+//   await cluster.startAll();
+//   await cluster.give(n1, configuration(cluster, { resources: remotes.connections() + dummy("app") }));
+//   await remotes.joinAll(n1);
+//
+// The default fence device of `configuration` fences them like members. `remotes.machine(r1)` freezes them and cuts their power.
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { joinAsRemote } from "../../runtime/client/remote/join.ts";
+import { inviteRemoteNode } from "../../runtime/client/remote/nodes.ts";
+import { createSession } from "../../runtime/client/session.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
+import { eventually } from "../eventually.ts";
+import { freePort } from "../free-port.ts";
+import { type Cluster, PROGRAM } from "./cluster.ts";
+import { pairs } from "./configuration.ts";
+import { type ClusterNode, type Environment, Machine } from "./machine.ts";
+
+/** Above those of the members, so that a remote node is never taken for one. */
+const FIRST_ID = 1_000;
+
+export interface RemoteOptions {
+  /** They are named r1, r2 and so on. Default: 1. */
+  readonly count?: number;
+  /** Additional keys for every daemon's configuration. */
+  readonly config?: Readonly<Record<string, unknown>>;
+}
+
+export interface ConnectionOptions {
+  readonly interval?: string;
+  /** The silence after which a node is lost. The default is for a busy machine. */
+  readonly timeout?: string;
+  readonly parameters?: Readonly<Record<string, string>>;
+}
+
+export class RemoteNodes {
+  readonly nodes: readonly ClusterNode[];
+  readonly port: number;
+  readonly #cluster: Cluster;
+  readonly #machines: readonly Machine[];
+
+  private constructor(cluster: Cluster, port: number, { count = 1, config }: RemoteOptions) {
+    this.#cluster = cluster;
+    this.port = port;
+    this.nodes = Array.from({ length: count }, (_, index) => describeRemote(cluster.directory, index + 1));
+    this.#machines = this.nodes.map((node) => new Machine(node, undefined));
+
+    for (const node of this.nodes) {
+      const listen = { address: this.address(node), port };
+      const files = { keyFile: "remote.key", stateDirectory: "state", socket: node.socketPath };
+      const text = JSON.stringify({ cluster: "lab", node: node.name, listen, ...files, ...config }, null, 2);
+      writeFileSync(node.configPath, `${text}\n`, { mode: 0o600 });
+      createKeyFile(join(node.directory, files.keyFile));
+    }
+  }
+
+  /** Writes their files, and starts nothing. They are powered off when the test ends. */
+  static async create(cluster: Cluster, options: RemoteOptions = {}): Promise<RemoteNodes> {
+    if (cluster.networks !== undefined) throw new Error("Remote nodes need a cluster on loopback.");
+
+    const remotes = new RemoteNodes(cluster, await freePort(), options);
+    cluster.others.push(...remotes.#machines);
+    return remotes;
+  }
+
+  machine({ name }: Pick<ClusterNode, "name">): Machine {
+    const machine = this.#machines.find(({ node }) => node.name === name);
+    if (machine === undefined) throw new Error(`no remote node ${name}`);
+    return machine;
+  }
+
+  address({ id }: ClusterNode): string {
+    const number = id - FIRST_ID;
+    return `127.50.${Math.floor(number / 200)}.${(number % 200) + 1}`;
+  }
+
+  /** The elements of all connections, for <resources>. They are disabled until their nodes join. */
+  connections({ interval = "2s", timeout = "30s", parameters }: ConnectionOptions = {}): string {
+    const connection = (node: ClusterNode): string => {
+      const { name } = node;
+      const endpoint = pairs(name, { server: this.address(node), port: `${this.port}`, ...parameters });
+      return `<primitive id="${name}" class="ocf" provider="pacemaker" type="remote">
+<instance_attributes id="${name}-params">${endpoint}</instance_attributes>
+<meta_attributes id="${name}-meta">${pairs(name, { "target-role": "Stopped" })}</meta_attributes>
+<operations><op id="${name}-monitor" name="monitor" interval="${interval}" timeout="${timeout}"/></operations></primitive>`;
+    };
+    return this.nodes.map(connection).join("");
+  }
+
+  /** Powers the machine on, and resolves when its daemon listens. */
+  async start(node: ClusterNode, environment: Environment = {}): Promise<void> {
+    const machine = this.machine(node);
+    const starts = () => machine.log(Number.MAX_SAFE_INTEGER).split('"code":"started"').length;
+    const before = starts();
+    const command = [process.execPath, PROGRAM, "remote", "run", node.configPath];
+    machine.start(command, { TMPDIR: this.#cluster.directory, ...environment });
+
+    await eventually(() => starts() > before || !machine.isRunning, `the daemon of ${node.name} listens`);
+    if (!machine.isRunning) throw new Error(`the daemon of ${node.name} has ended\n${machine.log()}`);
+  }
+
+  /** Gives a running daemon a new key, which enables its connection. */
+  async join(node: ClusterNode, member: ClusterNode): Promise<void> {
+    const { token } = await inviteRemoteNode(createSession(this.#cluster.client(member), "test"), node.name);
+    await joinAsRemote(token, { directory: node.directory, start: false });
+  }
+
+  /** Starts and joins one node after the other, and waits until all are online. The configuration must have their connections. */
+  async joinAll(member: ClusterNode): Promise<void> {
+    for (const node of this.nodes) {
+      await this.start(node);
+      await this.join(node, member);
+    }
+    await this.online(member, ...this.nodes);
+  }
+
+  /** Waits until `member` reports these nodes as online. */
+  async online(member: ClusterNode, ...nodes: readonly ClusterNode[]): Promise<void> {
+    await this.#cluster.until(`${nodes.map(({ name }) => name).join(", ")} online, says ${member.name}`, () => {
+      const online = this.#cluster.status(member)?.nodes.filter(({ state }) => state === "online") ?? [];
+      return nodes.every(({ name }) => online.some((one) => one.name === name)) || undefined;
+    });
+  }
+}
+
+function describeRemote(directory: string, number: number): ClusterNode {
+  const name = `r${number}`;
+  const home = join(directory, name);
+  mkdirSync(home, { recursive: true, mode: 0o700 });
+  return {
+    id: FIRST_ID + number,
+    name,
+    directory: home,
+    configPath: join(home, "remote.json"),
+    socketPath: join(home, "control.sock"),
+    logPath: join(home, "log"),
+  };
+}
