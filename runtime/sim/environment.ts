@@ -22,6 +22,7 @@ import type { TicketSnapshot } from "../services/tickets/snapshot.ts";
 import type { Clock } from "./clock.ts";
 import type { MessageCodec } from "./codec.ts";
 import type { Disk } from "./disk.ts";
+import type { Links } from "./links.ts";
 import type { Network } from "./network.ts";
 import type { NodeFacts, Observation } from "./observations.ts";
 import type { ProcessOptions } from "./options.ts";
@@ -73,6 +74,7 @@ export interface SettingsHost {
 export interface SimMachine extends NodeFacts {
   readonly random: Random;
   readonly clock: Clock;
+  readonly boots: number;
   readonly disk: Disk;
   readonly agents: AgentHost;
   readonly watchdog?: WatchdogHost;
@@ -91,6 +93,7 @@ export interface SimEnvironment {
   readonly dials: ProcessOptions & { readonly network: { readonly links: number }; readonly rings?: object };
   readonly nodes: readonly { readonly id: NodeId }[];
   readonly network: Network;
+  readonly links: Links;
   readonly codec: MessageCodec;
   /** Set to pass everything through the real codecs. */
   readonly wire: { readonly fragmentBytes: number; datagram(datagram: Datagram): Datagram } | undefined;

@@ -70,10 +70,21 @@ export class Network {
   }
 
   #deliver(from: NodeId, link: number, datagram: Datagram, receive: Receive, extraMs: number): void {
+    this.#queue.after(this.#delayMs(extraMs), () => receive(from, link, datagram));
+  }
+
+  #delayMs(extraMs: number): number {
     const { delayMs, jitterMs, lateRate, lateMs } = this.#options;
-    let delay = delayMs + extraMs + this.#random.fraction() * jitterMs;
-    if (lateRate > 0 && this.#random.chance(lateRate)) delay += this.#random.exponential(lateMs);
-    this.#queue.after(delay, () => receive(from, link, datagram));
+    const usualMs = delayMs + extraMs + this.#random.fraction() * jitterMs;
+    return this.#random.chance(lateRate) ? usualMs + this.#random.exponential(lateMs) : usualMs;
+  }
+
+  /** How long a packet takes on the first link; undefined if it is lost. */
+  transitMs(from: NodeId, to: NodeId): number | undefined {
+    const wire = this.#wire(from, to, 0);
+    const { lossRate, extraDelayMs } = this.#impairments[0] ?? UNIMPAIRED;
+    if ((this.#cuts[wire] ?? 0) > 0 || this.#random.chance(this.#lossRate + lossRate)) return undefined;
+    return this.#delayMs(extraDelayMs + (this.#slowMs[wire] ?? 0));
   }
 
   #wire(from: NodeId, to: NodeId, link: number): number {

@@ -6,6 +6,7 @@ import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { AgentCall, AgentOutcome, AlertCall, AlertOutcome, DeviceCall } from "../services/calls.ts";
 import type { ClusterEvent, Message } from "../services/messages.ts";
+import type { Ownership } from "../services/remote/contract.ts";
 
 /** A `failed` resource may still be running. */
 export type ResourceState = "stopped" | "running" | "promoted" | "failed";
@@ -15,6 +16,8 @@ export interface NodeFacts {
   readonly id: NodeId;
   readonly name: string;
   readonly power: "on" | "off";
+  /** A remote or guest node. */
+  readonly isRemote?: true;
   /** The Systole process, if one runs. */
   readonly life: ProcessFacts | undefined;
   state(resource: string): ResourceState;
@@ -67,6 +70,17 @@ export type Observation =
       readonly call: AgentCall;
       readonly outcome: AgentOutcome;
     })
+  /** A member sends a call to a remote node. */
+  | (Actor & { readonly seen: "link-call"; readonly call: AgentCall })
+  /** A daemon confirms an owner. `isSaved`: its next incarnation will know that. */
+  | {
+      readonly seen: "remote-attached";
+      readonly node: NodeFacts;
+      readonly ownership: Ownership;
+      readonly isSaved: boolean;
+    }
+  /** A daemon begins a call. `sender`: what the link that brought it has claimed. */
+  | (Actor & { readonly seen: "remote-call"; readonly call: AgentCall; readonly sender: Ownership | undefined })
   /** `others`: the unfinished calls for the same recipient on this node. */
   | (Actor & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
   | (Actor & { readonly seen: "alert-answer"; readonly call: AlertCall; readonly outcome: AlertOutcome })

@@ -15,19 +15,18 @@ import type { WatchdogOrder } from "../kernel/watchdog/types.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
 import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
+import type { LinkEffect } from "../services/remote/contract.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./environment.ts";
 import { md5Hex } from "./hashes.ts";
 import type { ProcessFacts } from "./observations.ts";
+import { OwnerLinks } from "./owner-links.ts";
+import { describeBug, ProcessExited } from "./process-end.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
-const STACK_LINES = 5;
 /** Probability that the scheduler thread fails. */
 const FAILED_PLANS = 0.02;
-
-/** Unwinds a step when the process exits between two effects. */
-class ProcessExited extends Error {}
 
 export class Process implements ProcessFacts {
   readonly incarnation: Incarnation;
@@ -44,6 +43,7 @@ export class Process implements ProcessFacts {
   readonly #computer: SimMachine;
   readonly #worker: Driver<WorkerInput, WorkerEffect>;
   readonly #main: NodeDriver;
+  readonly #links: OwnerLinks;
   #stoppedAtMs: number | undefined;
   #runningSinceMs: number;
   #leaving = false;
@@ -58,6 +58,7 @@ export class Process implements ProcessFacts {
     const { dials, queue } = environment;
     this.networkThread = new Thread(queue, dials.threadDelayMs);
     this.mainThread = new Thread(queue, dials.threadDelayMs);
+    this.#links = new OwnerLinks(environment.links, computer, (input) => this.input(input));
     const brain = environment.createNode(computer, incarnation, initial);
     this.brain = brain;
     const random = computer.random.fork(`timers-${incarnation}`);
@@ -155,6 +156,7 @@ export class Process implements ProcessFacts {
     this.#worker.stop();
     this.networkThread.end();
     this.mainThread.end();
+    this.#links.closeAll();
   }
 
   /** Runs regularly, and once after a pause of any length. */
@@ -170,11 +172,7 @@ export class Process implements ProcessFacts {
   /** An exception is a bug in Systole: it is reported, and the process dies. */
   #failed(error: unknown): void {
     if (error instanceof ProcessExited) return;
-    const text =
-      error instanceof Error
-        ? (error.stack ?? error.message).split("\n").slice(0, STACK_LINES).join(" ")
-        : String(error);
-    this.#environment.violation("assertion", `${this.#computer.name}: ${text}`);
+    this.#environment.violation("assertion", `${this.#computer.name}: ${describeBug(error)}`);
     this.#computer.processEnds(false, "a bug");
   }
 
@@ -241,8 +239,6 @@ export class Process implements ProcessFacts {
   }
 
   #perform(effect: NodeEffect): void {
-    const environment = this.#environment;
-    const by = { node: this.#computer, incarnation: this.incarnation };
     switch (effect.type) {
       case "send":
         this.#submit(effect.to, effect.message);
@@ -268,6 +264,44 @@ export class Process implements ProcessFacts {
         if (effect.kind === "resource-agent") this.#computer.agents.abort(effect.id);
         else if (effect.kind === "alert") this.#computer.sinks?.abort(effect.id, effect.why);
         return;
+      case "link-dial":
+      case "link-attached":
+      case "link-send":
+      case "link-close":
+        this.#useLink(effect);
+        return;
+      case "change-answer":
+      case "request-answer":
+      case "cib":
+      case "standing":
+      case "event":
+        this.#publish(effect);
+        return;
+      case "plan":
+        this.#plan(effect);
+        return;
+      case "roster":
+        this.#computer.settings?.perform(effect);
+        return;
+      case "save-tickets":
+        this.#computer.saveTickets?.(effect.snapshot);
+        return;
+      case "disturbing-plan":
+        return;
+      case "leave":
+        this.#leaving = true;
+        this.networkThread.post(() => this.#worker.input({ type: "leave" }));
+        return;
+      case "exit":
+        this.#exit(effect);
+        return;
+    }
+  }
+
+  #publish(effect: Extract<NodeEffect, { type: "change-answer" | "request-answer" | "cib" | "standing" | "event" }>): void {
+    const environment = this.#environment;
+    const by = { node: this.#computer, incarnation: this.incarnation };
+    switch (effect.type) {
       case "change-answer":
         environment.operators.answered(effect.requestId, effect.outcome);
         return;
@@ -289,25 +323,15 @@ export class Process implements ProcessFacts {
         environment.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
         environment.observe({ seen: "event", ...by, event: effect.event });
         return;
-      case "plan":
-        this.#plan(effect);
-        return;
-      case "roster":
-        this.#computer.settings?.perform(effect);
-        return;
-      case "save-tickets":
-        this.#computer.saveTickets?.(effect.snapshot);
-        return;
-      case "disturbing-plan":
-        return;
-      case "leave":
-        this.#leaving = true;
-        this.networkThread.post(() => this.#worker.input({ type: "leave" }));
-        return;
-      case "exit":
-        this.#exit(effect);
-        return;
     }
+  }
+
+  #useLink(effect: LinkEffect): void {
+    if (effect.type === "link-send" && effect.message.type === "call") {
+      const by = { node: this.#computer, incarnation: this.incarnation };
+      this.#environment.observe({ seen: "link-call", ...by, call: effect.message.call });
+    }
+    this.#links.perform(effect);
   }
 
   #actOnMachine(effect: Extract<NodeEffect, { type: "watchdog" | "slot-write" | "panic" }>): void {

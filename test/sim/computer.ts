@@ -9,16 +9,16 @@ import type { ResourceIdentity } from "../../runtime/services/calls.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
-import { baseName } from "../../runtime/sim/environment.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
 import { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { Watchdog } from "../../runtime/sim/watchdog.ts";
 import { foundingCib } from "./configuration.ts";
 import type { NodeFacts } from "./observations.ts";
-import { Agents } from "./resources/agents.ts";
-import { SimulatedHost } from "./resources/host.ts";
-import { Services } from "./resources/services.ts";
+import type { Agents } from "./resources/agents.ts";
+import type { SimulatedHost } from "./resources/host.ts";
+import type { Services } from "./resources/services.ts";
+import { createWorkload } from "./resources/workload.ts";
 import { Settings } from "./settings.ts";
 import { Sinks } from "./sinks.ts";
 import { StoreDisk } from "./store-disk.ts";
@@ -78,11 +78,10 @@ export class Computer implements NodeFacts {
     this.disk = dials.disk.realStore
       ? new StoreDisk(queue, chance, dials.disk, world.injectedBug)
       : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
-    this.services = new Services((resource, state, copies) =>
-      world.observe({ seen: "resource", node: this, resource, state, copies }),
-    );
-    this.programs = new Agents(this.services, this.random.fork("agents"), dials.agents);
-    this.agents = this.#createHost();
+    const { services, programs, agents } = createWorkload(world, this, this.random);
+    this.services = services;
+    this.programs = programs;
+    this.agents = agents;
     this.watchdog = new Watchdog(queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () =>
       this.reboot("by its watchdog"),
     );
@@ -90,29 +89,6 @@ export class Computer implements NodeFacts {
     world.network.attach(id, (from, link, datagram) => {
       const sender = world.nodes[from - 1];
       if (this.#process && sender && this.settings.admits(sender)) this.#process.receive(from, link, datagram);
-    });
-  }
-
-  #createHost(): SimulatedHost {
-    const world = this.#world;
-    return new SimulatedHost({
-      queue: world.queue,
-      random: this.random.fork("host"),
-      services: this.services,
-      agents: this.programs,
-      injectedBug: world.injectedBug,
-      onCall: (call, others) => {
-        const incarnation = this.#process?.incarnation ?? 0;
-        world.observe({
-          seen: "agent-call",
-          node: this,
-          incarnation,
-          resource: baseName(call.resource.id),
-          call,
-          others,
-        });
-      },
-      onFailedStop: (why) => world.observe({ seen: "fence-cause", node: this, why }),
     });
   }
 

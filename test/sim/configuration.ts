@@ -7,6 +7,9 @@ import { UNFENCED } from "../../runtime/model/cib/unfenced-mode.ts";
 import { ARBITER } from "../../runtime/services/controller/voters.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Dials } from "./dials.ts";
+import { operation, pairs } from "./elements.ts";
+import { remoteSections } from "./remote/configuration.ts";
+import { ANCHOR, GUEST_MACHINE } from "./remote/dials.ts";
 import { agentsFor, PROMOTABLE, parametersElement } from "./resources/definitions.ts";
 
 /** A node of the cluster. */
@@ -36,17 +39,9 @@ export function primitiveNames(dials: Dials): string[] {
 
 /** Resources that may be active on at most one node. */
 export function singleResources(dials: Dials): string[] {
-  return [...primitiveNames(dials), ...GROUP_MEMBERS];
-}
-
-function pairs(tag: string, id: string, values: Readonly<Record<string, string>>): Element {
-  const list = Object.entries(values).map(([name, value]) => element("nvpair", { id: `${id}-${name}`, name, value }));
-  return element(tag, { id }, list);
-}
-
-function operation(resource: string, name: string, seconds: number, timeout: string, role?: string): Element {
-  const id = `${resource}-${name}-${seconds}${role === undefined ? "" : `-${role}`}`;
-  return element("op", { id, name, interval: `${seconds}s`, timeout, role });
+  const { remotes } = dials;
+  const ofRemotes = remotes === undefined ? [] : [ANCHOR, ...(remotes.hasGuest ? [GUEST_MACHINE] : [])];
+  return [...primitiveNames(dials), ...GROUP_MEMBERS, ...ofRemotes];
 }
 
 function primitive(
@@ -93,9 +88,9 @@ function arbiterVote(register: string | undefined): Element[] {
   return register === undefined ? [] : [pairs("cluster_property_set", CLUSTER_PROPERTY_SET, { [ARBITER]: register })];
 }
 
-function nodesElement(nodes: readonly NodeName[]): Element {
+function nodesElement(nodes: readonly NodeName[], remotes: readonly Element[] = []): Element {
   const list = nodes.map(({ id, name }) => element("node", { id: `${id}`, uname: name }));
-  return element("nodes", {}, list);
+  return element("nodes", {}, [...list, ...remotes]);
 }
 
 export const REGISTER_SET = "registers";
@@ -175,11 +170,14 @@ export function fullConfiguration(
     element("clone", { id: CLONE }, [monitored(CLONED, random, 10)]),
     promotable,
   ];
+  const attracted = { plain: [...primitiveNames(dials), GROUP], promotable: PROMOTABLE_CLONE };
+  const members = nodes.map(({ name }) => name);
+  const remote = dials.remotes && remoteSections(dials.remotes, members, attracted, random.fork("remotes"));
   return element("configuration", {}, [
     element("crm_config", {}, [options, element("cluster_property_set", { id: REGISTER_SET }), ...kept]),
-    nodesElement(nodes),
-    element("resources", {}, resources),
-    element("constraints", {}, constraints(dials, nodes, random)),
+    nodesElement(nodes, remote?.nodes),
+    element("resources", {}, [...resources, ...(remote?.resources ?? [])]),
+    element("constraints", {}, [...constraints(dials, nodes, random), ...(remote?.constraints ?? [])]),
     ...(dials.alerts === undefined ? [] : [alerts()]),
   ]);
 }
@@ -194,7 +192,7 @@ const DEVICE_TYPES = {
 } as const;
 
 /** It has no list of hosts, so it serves nodes that are added later, too. */
-function fenceDevice({ setup: { fencing } }: Dials): Element {
+export function fenceDevice({ setup: { fencing } }: Dials): Element {
   return element("primitive", { id: FENCE_DEVICE, class: "stonith", type: DEVICE_TYPES[fencing] }, [
     pairs("meta_attributes", `${FENCE_DEVICE}-meta`, fencing === "storage" ? { provides: "unfencing" } : {}),
     pairs("instance_attributes", `${FENCE_DEVICE}-parameters`, fencing === "sharedDisk" ? { disk: "/dev/shared" } : {}),

@@ -1,6 +1,6 @@
 // Formats the coverage of a run: a line for each seed, and a total.
 
-import { FAULT_KINDS, NO_OPERATIONS, OPERATION_KINDS } from "./dials.ts";
+import { NO_OPERATIONS, OPERATION_KINDS } from "./dials.ts";
 import type { RunResult } from "./run.ts";
 import { SETUPS, setupName } from "./setups.ts";
 
@@ -36,7 +36,7 @@ export class Coverage {
     const setup = setupName(result.setup);
     this.#setups.set(setup, (this.#setups.get(setup) ?? 0) + 1);
     for (const kind of OPERATION_KINDS) this.#operations[kind] += result.operations[kind];
-    for (const kind of FAULT_KINDS) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + result.faults[kind]);
+    for (const [kind, count] of Object.entries(result.faults)) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
   }
 
   /** The last lines of every run. */
@@ -60,7 +60,7 @@ export class Coverage {
 }
 
 function faultsOf(result: RunResult): number {
-  return FAULT_KINDS.reduce((sum, kind) => sum + result.faults[kind], 0);
+  return Object.values(result.faults).reduce((sum, count) => sum + count, 0);
 }
 
 /** The line of one seed. */

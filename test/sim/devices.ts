@@ -7,7 +7,10 @@ import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import type { DeviceDials } from "./dials.ts";
+import type { RemoteComputer } from "./remote/computer.ts";
 import type { Storage } from "./storage.ts";
+
+type Outlet = Computer | RemoteComputer;
 
 /** What the drivers of outlets declare. */
 const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
@@ -16,10 +19,10 @@ export class Devices {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #dials: DeviceDials;
-  readonly #computers: readonly Computer[];
+  readonly #computers: readonly Outlet[];
   readonly #storage: Storage | undefined;
   /** Computers that still run although their outlet is off, and when it was switched off. */
-  readonly #ridingThrough = new Map<Computer, number>();
+  readonly #ridingThrough = new Map<Outlet, number>();
   /** A fault makes every call fail. */
   failing = false;
   /** Set after the faults. */
@@ -29,7 +32,7 @@ export class Devices {
     queue: EventQueue,
     random: Random,
     dials: DeviceDials,
-    computers: readonly Computer[],
+    computers: readonly Outlet[],
     storage: Storage | undefined,
   ) {
     this.#queue = queue;
@@ -102,7 +105,7 @@ export class Devices {
     return outcome;
   }
 
-  #read(by: Computer, target: Computer): DeviceOutcome {
+  #read(by: Computer, target: Outlet): DeviceOutcome {
     if (this.#dials.readsOff) return { outcome: "power", power: "off" };
     if (!this.honest && this.#random.chance(this.#dials.misreadRate))
       // "on" of a key that is not registered is as fatal to an unfencing as "off" of a running computer is to a fence.
@@ -112,7 +115,7 @@ export class Devices {
     return { outcome: "power", power: "off", ...(this.#dials.rideThroughMs > 0 ? { timing: OUTLET_TIMING } : {}) };
   }
 
-  #switch(target: Computer, want: "on" | "off", why: string): void {
+  #switch(target: Outlet, want: "on" | "off", why: string): void {
     const { rideThroughMs } = this.#dials;
     if (want === "on") this.#ridingThrough.delete(target);
     if (want === "on" || rideThroughMs === 0) target.switchPower(want, why);

@@ -4,6 +4,7 @@
 import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
+import { drawRemotes, type RemoteDials } from "./remote/dials.ts";
 import { drawRings, fewestWithDevice, type RingDials } from "./rings.ts";
 import { fitsSize, isTwoNode, PLAIN_SETUP, type Setup, usesWatchdogs } from "./setups.ts";
 
@@ -133,6 +134,8 @@ export interface Dials extends ProcessOptions {
   readonly arbiter?: ArbiterDials;
   /** The transport has views of its own. Absent: it has none. */
   readonly rings?: RingDials;
+  /** Absent: the cluster has no remote nodes. */
+  readonly remotes?: RemoteDials;
   /** Absent: no alerts are configured. */
   readonly alerts?: AlertDials;
   /** Monitors that are due at nearly the same time start together. */
@@ -344,6 +347,27 @@ export function withoutFaults(dials: Dials): Dials {
     ...(arbiter && { arbiter: { ...arbiter, delayMs: 20, lossRate: 0, lateRate: 0, failRate: 0, calmMs: 1e12 } }),
     faultWeights: NO_FAULTS,
     operationIntervalMs: 3_000,
+  };
+}
+
+/** The same parameters with remote nodes, which members of an earlier release cannot have. */
+export function withRemotes({ featureLevels: _older, ...dials }: Dials, random: Random): Dials {
+  const remotes = drawRemotes(random);
+  return { ...dials, remotes: dials.calm ? { ...remotes, faultWeights: {} } : remotes };
+}
+
+/** The same parameters, where only the owners of remote nodes fail. */
+export function withFailingOwners(dials: Dials): Dials {
+  const { remotes } = dials;
+  if (remotes === undefined) return dials;
+
+  const faultWeights = { "owner-lost": 1 };
+  return {
+    ...withoutFaults(dials),
+    calm: false,
+    operationWeights: NO_OPERATIONS,
+    devices: { ...workingDevice(dials.devices), bannedNodes: 0 },
+    remotes: { ...remotes, isOwnersOnly: true, hasGuest: false, allowsMigration: true, faultWeights },
   };
 }
 

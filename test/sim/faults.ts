@@ -5,6 +5,8 @@ import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import { primitiveNames } from "./configuration.ts";
 import { bearableLossRate, type FaultKind, NO_FAULTS } from "./dials.ts";
+import { GUEST } from "./remote/dials.ts";
+import { RemoteFaults } from "./remote/faults.ts";
 import type { World } from "./world.ts";
 
 /** Attempts to find a fault that has a target. */
@@ -18,6 +20,7 @@ export class Faults {
   readonly #random: Random;
   readonly #open = new Set<() => void>();
   readonly counts = { ...NO_FAULTS };
+  readonly remote: RemoteFaults | undefined;
   /** Nodes whose store was lost and has not been seen intact since. */
   readonly #damaged = new Set<Computer>();
   #active = false;
@@ -25,12 +28,16 @@ export class Faults {
   constructor(world: World, random: Random) {
     this.#world = world;
     this.#random = random;
+    const { remotes } = world.dials;
+    this.remote =
+      remotes && new RemoteFaults(world, remotes, random.fork("remote"), (meanMs, end) => this.#lasting(meanMs, end));
   }
 
   begin(): void {
     this.#active = true;
     this.#later();
     this.#powerOnLater();
+    this.remote?.begin();
   }
 
   /** Ends all faults permanently. */
@@ -48,6 +55,7 @@ export class Faults {
       node.clock.setWallOffset(this.#random.between(-1_000, 1_000));
       if (node.life !== undefined) node.life.effectsUntilCrash = undefined;
     }
+    this.remote?.heal();
     this.#repairRound();
   }
 
@@ -68,6 +76,7 @@ export class Faults {
    */
   #repairRound(): void {
     for (const node of this.#inUse()) this.#bringUp(node, "by an operator, after the faults");
+    this.remote?.powerOn("by an operator, after the faults");
     this.#world.queue.after(REPAIR_ROUND_MS, () => this.#repairRound());
   }
 
@@ -155,8 +164,8 @@ export class Faults {
     kind: "partition" | "isolation" | "one-way-cut" | "link-down" | "bad-weather" | "slow-path",
     node: Computer,
   ): string | undefined {
-    const { network, nodes, dials } = this.#world;
-    const ids = nodes.map((each) => each.id);
+    const { network, nodes, remotes, dials } = this.#world;
+    const ids = [...nodes, ...remotes].map((each) => each.id);
     const link = this.#random.integer(0, dials.network.links - 1);
     switch (kind) {
       case "partition": {
@@ -247,7 +256,7 @@ export class Faults {
 
   /** All machines freeze for some seconds, as under overload or live migration. */
   #freeze(): string | undefined {
-    const ends = this.#world.nodes.flatMap(({ life }) => (life === undefined ? [] : [life.stop("all")]));
+    const ends = [...this.#world.nodes, ...this.#world.remotes].flatMap(({ life }) => life?.stop("all") ?? []);
     if (ends.length === 0) return undefined;
     const meanMs = this.#random.pick([500, 2_000, 8_000]);
     this.#lasting(meanMs, () => {
@@ -267,8 +276,10 @@ export class Faults {
       ? hit.filter((node) => this.#random.chance(0.4) && this.#mayDamage(node))
       : [];
     for (const node of lost) this.#loseStore(node);
+    const remotes = this.#world.remotes.filter(({ name }) => name !== GUEST && this.#random.chance(0.5));
+    for (const node of remotes) node.switchPower("off", `in a ${kind}`);
     const together = this.#random.chance(0.5);
-    for (const node of hit) {
+    for (const node of [...hit, ...remotes]) {
       const after = together ? 5_000 : this.#random.exponential(20_000);
       queue.after(after, () => node.switchPower("on", "again"));
     }

@@ -14,6 +14,8 @@ export interface BugScenario {
   readonly nodes: number;
   /** Where it differs from datagrams, a majority and power switches. */
   readonly setup?: Partial<Setup>;
+  /** The cluster has remote nodes. */
+  readonly remote?: boolean;
   readonly minutes: number;
   readonly seeds: number;
   /** The checker that must report it, if others would report for another reason. */

@@ -28,6 +28,7 @@ const { values } = parseArgs({
     trace: { type: "boolean", default: false },
     codec: { type: "boolean", default: false },
     quick: { type: "boolean", default: false },
+    remote: { type: "boolean", default: false },
     backend: { type: "string" },
     quorum: { type: "string" },
     fencing: { type: "string" },
@@ -67,6 +68,8 @@ function commonTask(): Omit<Task, "seed"> {
       fencing: oneOf("fencing", values.fencing, [...FENCING_KINDS, "none"]),
     }),
   };
+  if (values.remote && ((setup.fencing ?? "power") !== "power" || values.layer === "kernel"))
+    refuse("--remote needs the services and power fencing.");
   if (setupsFor(setup, nodes).length === 0)
     refuse("No setup fits these options. test/sim/setups.ts says which there are.");
   return {
@@ -76,6 +79,7 @@ function commonTask(): Omit<Task, "seed"> {
     codec: values.codec,
     setup,
     small: values.quick,
+    remote: values.remote || row?.remote === true,
     injectedBug,
     dials: values.dials === undefined ? undefined : JSON.parse(values.dials),
   };

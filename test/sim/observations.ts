@@ -28,10 +28,17 @@ export interface Facts {
   /** All computers, also those outside of the cluster. */
   readonly nodes: readonly NodeFacts[];
   readonly members: readonly MemberFacts[];
+  /** Remote and guest nodes. */
+  readonly remotes?: readonly NodeFacts[];
   /** The fewest nodes that have had a vote at any time. */
   readonly fewestVoters: number;
   /** Absent: fencing does not go through the storage. */
   readonly storage?: { hasAccess(node: NodeFacts): boolean } | undefined;
+}
+
+/** Everything that can run a service. */
+export function machinesOf({ nodes, remotes = [] }: Facts): readonly NodeFacts[] {
+  return remotes.length === 0 ? nodes : [...nodes, ...remotes];
 }
 
 /** Whether this machine can write: it has power, and storage access if fencing revokes that. */

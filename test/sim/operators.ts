@@ -3,22 +3,26 @@
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
-import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath, CibVersion } from "../../runtime/kernel/messages.ts";
-import { CONSTRAINTS, RESOURCES } from "../../runtime/model/cib/sections.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion } from "../../runtime/kernel/messages.ts";
+import { CONSTRAINTS } from "../../runtime/model/cib/sections.ts";
 import type { CoordinatorRequest, RequestOutcome } from "../../runtime/services/messages.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import {
   clusterManagedProperties,
+  FENCE_DEVICE,
   fullConfiguration,
   primitiveNames,
   REGISTER_PATH,
   REGISTERS,
   registerElement,
 } from "./configuration.ts";
+import { moveEdit, property, roleEdit, standbyPath } from "./edits.ts";
 import type { RegisterWrite } from "./observations.ts";
 import { endOfOperations, Operations } from "./operations/operations.ts";
 import { newestCib } from "./operations/script.ts";
+import { remoteNames } from "./remote/dials.ts";
+import { RemoteOperators } from "./remote/operators.ts";
 import { primitivesOf } from "./resources/definitions.ts";
 import { withVotes } from "./settings.ts";
 import type { World } from "./world.ts";
@@ -72,6 +76,7 @@ export class Operators {
   readonly #pendingRequests = new Map<string, PendingRequest>();
   readonly #requests = new Map<string, (outcome: RequestOutcome) => void>();
   readonly operations: Operations;
+  readonly #remote: RemoteOperators | undefined;
   #next = 1;
   #active = false;
   #configured = false;
@@ -87,6 +92,7 @@ export class Operators {
     this.#world = world;
     this.#random = random;
     this.operations = new Operations(world, random.fork("operations"));
+    this.#remote = world.dials.remotes && new RemoteOperators(world, world.dials.remotes, random.fork("remote"));
   }
 
   /** Applies the configuration of the new cluster, and goes on from there. */
@@ -98,6 +104,7 @@ export class Operators {
       if (!this.#world.hasServices) return;
       this.#changeVotesLater();
       this.operations.begin();
+      this.#remote?.begin();
     });
   }
 
@@ -152,6 +159,7 @@ export class Operators {
     this.#active = false;
     this.#repairing = true;
     this.operations.end();
+    this.#remote?.end();
     this.giveUp();
     this.#world.queue.after(LATE_REQUESTS_MS, () => {
       this.#recover();
@@ -180,6 +188,7 @@ export class Operators {
       return [
         ...this.#world.members.map(({ id }) => property(standbyPath(id), "standby", "off")),
         ...primitiveNames(dials).flatMap((service) => roleEdit(cib, service, "Started") ?? []),
+        ...(this.#remote?.undoEdits() ?? []),
         ...(cib === undefined ? [] : endOfOperations(cib)),
       ];
     };
@@ -188,7 +197,8 @@ export class Operators {
       if (!isComplete || endOfOperations(newestCib(nodes) ?? element("cib")).length > 0)
         this.#world.queue.after(RETRY_MS, () => this.#undo());
       else {
-        this.#cleanup();
+        if (dials.remotes === undefined) this.#cleanup();
+        else this.#cleanupServices();
         this.repaired = true;
       }
     };
@@ -198,6 +208,11 @@ export class Operators {
   /** Submits one change against that base version, and retries while its outcome is unknown. */
   change(why: string, edits: readonly CibEdit[], base: CibVersion, done: (outcome: ChangeOutcome) => void): void {
     this.#submitWithRetries({ why, edits, base }, undefined, done);
+  }
+
+  /** The same, whatever the version. */
+  submit(why: string, edits: readonly CibEdit[], done?: (outcome: ChangeOutcome) => void): void {
+    this.#submitWithRetries({ why, edits }, undefined, done);
   }
 
   /** Asks this node, once. */
@@ -301,8 +316,10 @@ export class Operators {
     const service = this.#random.pick(primitiveNames(dials));
     const cib = members.find(({ life }) => life?.cib !== undefined)?.life?.cib;
     const ask = (why: string, edit: CibEdit | undefined): void => {
-      if (edit !== undefined) this.#submitWithRetries({ why, edits: [edit] }, undefined);
+      if (edit !== undefined) this.submit(why, [edit]);
     };
+    // Either could leave a connection without a member to run on.
+    if (dials.remotes?.isOwnersOnly === true && (operatorAction === "standby" || operatorAction === "fence")) return;
     switch (operatorAction) {
       case "register":
         this.#writeRegister();
@@ -362,45 +379,18 @@ export class Operators {
     this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 
+  /** Leaves the connections alone: remote nodes must return by themselves. */
+  #cleanupServices(): void {
+    const { nodes, dials } = this.#world;
+    const connections = remoteNames(dials.remotes);
+    const services = [...primitivesOf(newestCib(nodes)).values()].flatMap(({ attributes }) => attributes["id"] ?? []);
+    for (const resource of [FENCE_DEVICE, ...services.filter((id) => !connections.includes(id))])
+      this.#requestAnywhere((id) => ({ id, request: "cleanup", resource, who: "operator" }));
+  }
+
   /** Ignores the outcome. */
   #requestAnywhere(request: (id: string) => CoordinatorRequest): void {
     const alive = this.#world.nodes.filter((node) => node.life !== undefined);
     if (alive.length > 0) this.request(this.#random.pick(alive), request);
   }
-}
-
-function standbyPath(node: number): CibPath {
-  return [
-    { name: "configuration" },
-    { name: "nodes" },
-    { name: "node", id: `${node}` },
-    { name: "instance_attributes", id: `nodes-${node}` },
-    { name: "nvpair", id: `nodes-${node}-standby` },
-  ];
-}
-
-function property(path: CibPath, name: string, value: string): CibEdit {
-  return { edit: "set", path, attributes: { name, value } };
-}
-
-/** Undefined if the service is not configured. */
-function roleEdit(cib: Element | undefined, service: string, role: string): CibEdit | undefined {
-  const id = primitivesOf(cib).get(service)?.attributes["id"];
-  if (id === undefined) return undefined;
-
-  const path = [
-    ...RESOURCES,
-    { name: "primitive", id },
-    { name: "meta_attributes", id: `${service}-role` },
-    { name: "nvpair", id: `${service}-role-target-role` },
-  ];
-  return property(path, "target-role", role);
-}
-
-function moveEdit(cib: Element | undefined, service: string, node: string): CibEdit | undefined {
-  const rsc = primitivesOf(cib).get(service)?.attributes["id"];
-  if (rsc === undefined) return undefined;
-
-  const attributes = { id: `cli-prefer-${service}`, rsc, role: "Started", node, score: "INFINITY" };
-  return { edit: "put", parent: CONSTRAINTS, element: element("rsc_location", attributes) };
 }

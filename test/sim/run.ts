@@ -8,11 +8,14 @@ import {
   type FaultKind,
   type OperationKind,
   reduced,
+  withFailingOwners,
   withoutFaults,
+  withRemotes,
   withoutProbes,
 } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
+import type { RemoteFaultKind } from "./remote/dials.ts";
 import { type Setup, setupOfSeed, smallestSize } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import type { Wire } from "./wire.ts";
@@ -28,6 +31,8 @@ const QUIET_START_MS = 15_000;
 const FAULT_FREE_SHARE = 0.15;
 /** The share of the seeds with enable-startup-probes=false. */
 const WITHOUT_PROBES_SHARE = 0.1;
+/** The share of the seeds with remote nodes in which only their owners fail. It takes a majority without the owner. */
+const OWNERS_ONLY_SHARE = 0.4;
 /** A run is aborted after this many violations: the first ones are the informative ones. */
 const MAX_VIOLATIONS = 5;
 
@@ -42,6 +47,8 @@ export interface RunOptions {
   readonly ordinary?: boolean;
   /** Few nodes and few resources. */
   readonly small?: boolean;
+  /** Adds remote nodes, and sometimes a guest. */
+  readonly remote?: boolean;
   /** Overrides some parameters after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
   /** A bug in the product, which the checkers must find. */
@@ -64,7 +71,7 @@ export interface RunResult {
   readonly simulatedMs: number;
   readonly events: number;
   readonly counts: Counts;
-  readonly faults: Readonly<Record<FaultKind, number>>;
+  readonly faults: Readonly<Record<FaultKind, number> & Partial<Record<RemoteFaultKind, number>>>;
   /** Completed operations. */
   readonly operations: Readonly<Record<OperationKind, number>>;
   readonly changesAsked: number;
@@ -88,6 +95,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   const enough = (): boolean => world.violations.length >= (options.injectedBug === undefined ? MAX_VIOLATIONS : 1);
 
   for (const node of world.members) node.switchPower("on", "at the beginning");
+  faults.remote?.powerOn("at the beginning");
   everySecond(world);
   world.operators.begin();
   await passTime(world, QUIET_START_MS, enough);
@@ -110,7 +118,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
     simulatedMs: world.nowMs,
     events: world.queue.taken,
     counts: world.counts,
-    faults: faults.counts,
+    faults: { ...faults.counts, ...faults.remote?.counts },
     operations: world.operators.operations.completed,
     changesAsked: world.operators.asked,
     changesDone: world.operators.done,
@@ -121,13 +129,19 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   };
 }
 
-function dialsOf({ seed, nodes, setup: wanted = {}, small, ordinary, layer, turn }: RunOptions, random: Random): Dials {
-  const setup = setupOfSeed(seed, wanted, nodes);
+function dialsOf(options: RunOptions, random: Random): Dials {
+  const { seed, nodes, setup: wanted = {}, small, remote, ordinary, layer, turn } = options;
+  const setup = setupOfSeed(seed, remote === true ? { fencing: "power", ...wanted } : wanted, nodes);
   let dials = drawDials(random, nodes ?? (small === true ? smallestSize(setup) : undefined), setup);
   if (small === true) dials = reduced(dials);
   if (ordinary !== true && layer.name === "all") {
     if (random.fork("calm").chance(FAULT_FREE_SHARE)) dials = withoutFaults(dials);
     if (random.fork("probes").chance(WITHOUT_PROBES_SHARE)) dials = withoutProbes(dials);
+  }
+  if (remote === true) {
+    dials = withRemotes(dials, random.fork("remotes"));
+    const maySpareRemotes = ordinary !== true && !dials.calm && dials.nodes > 2;
+    if (maySpareRemotes && random.fork("owners").chance(OWNERS_ONLY_SHARE)) dials = withFailingOwners(dials);
   }
   return turn?.(dials) ?? dials;
 }

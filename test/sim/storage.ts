@@ -2,16 +2,17 @@
 // itself (unfencing), and only a node with access can take away the key of another one. Keys outlive reboots.
 
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
-import type { Computer } from "./computer.ts";
 import type { NodeFacts } from "./observations.ts";
 
+type Client = NodeFacts & { readonly boots: number };
+
 export class Storage {
-  readonly #changed: (node: Computer, hasAccess: boolean) => void;
+  readonly #changed: (node: Client, hasAccess: boolean) => void;
   readonly #registered = new Set<NodeFacts>();
   /** The boot in which each computer was last cut off, or reported as cut off. */
-  readonly #cutInBoot = new Map<Computer, number>();
+  readonly #cutInBoot = new Map<Client, number>();
 
-  constructor(changed: (node: Computer, hasAccess: boolean) => void) {
+  constructor(changed: (node: Client, hasAccess: boolean) => void) {
     this.#changed = changed;
   }
 
@@ -20,11 +21,11 @@ export class Storage {
   }
 
   /** It was cut off since it has booted: the manual tells operators to reboot it. */
-  needsReboot(node: Computer): boolean {
+  needsReboot(node: Client): boolean {
     return node.power === "on" && !this.hasAccess(node) && this.#cutInBoot.get(node) === node.boots;
   }
 
-  read(by: Computer, target: Computer): DeviceOutcome {
+  read(by: Client, target: Client): DeviceOutcome {
     if (this.hasAccess(target)) return { outcome: "power", power: "on" };
     if (by === target) return { outcome: "power", power: "off" };
     if (!this.hasAccess(by)) return withoutAccess(by);
@@ -32,7 +33,7 @@ export class Storage {
     return { outcome: "power", power: "off" };
   }
 
-  set(by: Computer, target: Computer, want: NonNullable<DeviceCall["want"]>): DeviceOutcome {
+  set(by: Client, target: Client, want: NonNullable<DeviceCall["want"]>): DeviceOutcome {
     if (want === "off") {
       if (!this.hasAccess(by)) return withoutAccess(by);
       this.#cutInBoot.set(target, target.boots);
@@ -46,6 +47,6 @@ export class Storage {
   }
 }
 
-function withoutAccess({ name }: Computer): DeviceOutcome {
+function withoutAccess({ name }: Client): DeviceOutcome {
   return { outcome: "error", reason: `the key of ${name} is not registered` };
 }

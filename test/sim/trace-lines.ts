@@ -81,6 +81,8 @@ export function lineOf(seen: Observation): Line | undefined {
       const { device, verb, want = "", target = "" } = seen.call;
       return { who: seen.node.name, text: `device ${device.id} ${verb} ${want} ${target}` };
     }
+    case "remote-attached":
+      return { who: seen.node.name, text: `obeys ${seen.ownership.owner} in epoch ${seen.ownership.epoch}` };
     case "healed":
       return { who: "", text: "faults have stopped" };
     case "end":
@@ -88,6 +90,8 @@ export function lineOf(seen: Observation): Line | undefined {
     case "send":
       return messageLine(seen);
     case "committed":
+    case "link-call":
+    case "remote-call":
     case "agent-answer":
     case "change-sent":
     case "store-opened":

@@ -18,6 +18,7 @@ export interface Task {
   readonly codec: boolean;
   readonly setup: Partial<Setup>;
   readonly small: boolean;
+  readonly remote?: boolean;
   readonly injectedBug: InjectedBug | undefined;
   /** Runs the bug's scenario without the bug. */
   readonly isControl?: boolean;
@@ -27,13 +28,13 @@ export interface Task {
 
 /** The task that searches for an injected bug in its scenario. */
 export function taskFor(injectedBug: InjectedBug, seed: number): Task {
-  const { nodes, minutes, layer, setup } = INJECTED_BUGS[injectedBug];
-  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, injectedBug };
+  const { nodes, minutes, layer, setup, remote = false } = INJECTED_BUGS[injectedBug];
+  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, remote, injectedBug };
 }
 
 /** Runs one task in this process. */
 export async function runTask(task: Task, print?: (line: string) => void) {
-  const { seed, nodes, minutes, layer, codec, setup, small, injectedBug, dials } = task;
+  const { seed, nodes, minutes, layer, codec, setup, small, remote = false, injectedBug, dials } = task;
   const bug = injectedBug === undefined ? undefined : INJECTED_BUGS[injectedBug];
   const begin = performance.now();
   const result = await runSeed({
@@ -43,6 +44,7 @@ export async function runTask(task: Task, print?: (line: string) => void) {
     injectedBug: task.isControl === true ? undefined : injectedBug,
     setup,
     small,
+    remote,
     turn: (drawn) => ({ ...(bug?.turn?.(drawn) ?? drawn), ...dials }),
     ordinary: bug !== undefined,
     ...(bug?.checker === undefined ? {} : { checker: bug.checker }),

@@ -10,6 +10,7 @@ import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts"
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
 import { HandleCodec, type MessageCodec } from "../../runtime/sim/codec.ts";
 import type { SimNode } from "../../runtime/sim/environment.ts";
+import { Links } from "../../runtime/sim/links.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -23,6 +24,8 @@ import type { Dials } from "./dials.ts";
 import type { Layer } from "./layer.ts";
 import type { Checker, Facts, Observation } from "./observations.ts";
 import { Operators } from "./operators.ts";
+import { RemoteComputer } from "./remote/computer.ts";
+import { GUEST, GUEST_MACHINE, remoteAndGuestNames } from "./remote/dials.ts";
 import { Rings } from "./rings.ts";
 import { entryFor, FIRST_KEY } from "./settings.ts";
 import { Slots } from "./slots.ts";
@@ -52,6 +55,7 @@ export class World implements Facts {
   readonly dials: Dials;
   readonly trace: Trace;
   readonly network: Network;
+  readonly links: Links;
   readonly codec: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
@@ -59,6 +63,8 @@ export class World implements Facts {
   readonly injectedBug: InjectedBug | undefined;
   /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
+  /** Remote and guest nodes. */
+  readonly remotes: readonly RemoteComputer[];
   /** Those in the newest committed roster. */
   members: readonly Computer[];
   roster: Roster | undefined;
@@ -106,10 +112,14 @@ export class World implements Facts {
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
     const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
-    this.network = new Network(this.queue, random.fork("network"), dials.network, ids);
+    const remotes = remoteAndGuestNames(dials.remotes).map((name, index) => ({ id: ids.length + 1 + index, name }));
+    const addresses = [...ids, ...remotes.map(({ id }) => id)];
+    this.network = new Network(this.queue, random.fork("network"), dials.network, addresses);
+    this.links = new Links(this.queue, this.network);
     this.wire = wire;
     this.codec = wire ?? new HandleCodec(random.fork("mailbag"));
     this.nodes = ids.map((id) => new Computer(this, id, `n${id}`));
+    this.remotes = remotes.map(({ id, name }) => new RemoteComputer(this, id, name));
     this.members = this.nodes.slice(0, dials.nodes);
     this.fewestVoters = dials.nodes;
     for (const { settings } of this.members) settings.install(this.names.map(entryFor), FIRST_KEY);
@@ -118,7 +128,8 @@ export class World implements Facts {
       fencing === "storage"
         ? new Storage((node, hasAccess) => this.observe({ seen: "access", node, hasAccess }))
         : undefined;
-    this.devices = new Devices(this.queue, random.fork("devices"), dials.devices, this.nodes, this.storage);
+    const outlets = [...this.nodes, ...this.remotes.filter(({ name }) => name !== GUEST)];
+    this.devices = new Devices(this.queue, random.fork("devices"), dials.devices, outlets, this.storage);
     const { devices } = this;
     this.slots =
       fencing === "sharedDisk" ? new Slots(this.queue, random.fork("slots"), () => devices.failing) : undefined;
@@ -189,6 +200,12 @@ export class World implements Facts {
       const wrong = checker.see(observation, this);
       if (wrong !== undefined) this.violation(checker.name, wrong);
     }
+    if (observation.seen === "resource" && observation.resource === GUEST_MACHINE) this.#powerGuest();
+  }
+
+  #powerGuest(): void {
+    const isHosted = this.nodes.some((node) => node.state(GUEST_MACHINE) !== "stopped");
+    this.remotes.find(({ name }) => name === GUEST)?.switchPower(isHosted ? "on" : "off", "with its virtual machine");
   }
 
   #committed(cib: Element): void {

@@ -4,16 +4,17 @@ import type { Checker, Observation } from "../observations.ts";
 
 export class ActionWithoutQuorum implements Checker {
   readonly name = "action-without-quorum";
-  readonly sees = ["agent-call"] as const;
+  readonly sees = ["agent-call", "link-call"] as const;
 
   see(seen: Observation): string | undefined {
-    if (seen.seen !== "agent-call") return undefined;
-    const { verb } = seen.call;
+    // A remote node knows no quorum. Its owner answers for the call when it sends it.
+    if ((seen.seen !== "agent-call" && seen.seen !== "link-call") || seen.node.isRemote) return undefined;
+    const { verb, resource } = seen.call;
     if (verb !== "start" && verb !== "promote") return undefined;
 
     const quorumState = seen.node.life?.standing;
-    if (quorumState === undefined) return `${seen.node.name} does ${verb} of ${seen.resource} before its first view`;
+    if (quorumState === undefined) return `${seen.node.name} does ${verb} of ${resource.id} before its first view`;
     if (!quorumState.established || quorumState.primary) return undefined;
-    return `${seen.node.name} does ${verb} of ${seen.resource} in a view that is not primary: ${quorumState.reason}`;
+    return `${seen.node.name} does ${verb} of ${resource.id} in a view that is not primary: ${quorumState.reason}`;
   }
 }

@@ -1,7 +1,7 @@
 // Violation: a service is active twice, or promoted on two machines, whatever its resource is called. With storage fencing, only machines with access count.
 
 import { singleResources } from "../configuration.ts";
-import { type Checker, canWrite, type Facts, type Observation } from "../observations.ts";
+import { type Checker, canWrite, type Facts, machinesOf, type Observation } from "../observations.ts";
 import { PROMOTABLE } from "../resources/definitions.ts";
 
 export class ActiveTwice implements Checker {
@@ -24,7 +24,7 @@ export class ActiveTwice implements Checker {
     this.#single ??= new Set(singleResources(facts.dials));
     const single = this.#single.has(resource);
     if (!single && resource !== PROMOTABLE) return undefined;
-    const where = facts.nodes.filter((node) => {
+    const where = machinesOf(facts).filter((node) => {
       const state = node.state(resource);
       return canWrite(facts, node) && (single ? state !== "stopped" : state === "promoted");
     });

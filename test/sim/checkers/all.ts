@@ -15,12 +15,14 @@ import { ChangeRefusedAndMade } from "./change-refused-and-made.ts";
 import { ConfigurationsDifferAfterHealing } from "./configurations-differ-after-healing.ts";
 import { DiskForgets } from "./disk-forgets.ts";
 import { FencedWithoutCause } from "./fenced-without-cause.ts";
+import { FormerOwnerObeyed } from "./former-owner-obeyed.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 import { LoneNodeIdle } from "./lone-node-idle.ts";
 import { MinorityKeepsRunning } from "./minority-keeps-running.ts";
 import { NeedlessFence } from "./needless-fence.ts";
 import { PrimaryNumberGivenTwice } from "./primary-number-given-twice.ts";
 import { RecoveryBeforeFence } from "./recovery-before-fence.ts";
+import { RemoteDisturbed } from "./remote-disturbed.ts";
 import { RemovedNodeFenced } from "./removed-node-fenced.ts";
 import { RevokedTicketReturns } from "./revoked-ticket-returns.ts";
 import { StartOfWhatRuns } from "./start-of-what-runs.ts";
@@ -83,5 +85,7 @@ export function allCheckers(whatIsMissing: WhatIsMissing, { fencing }: Setup): C
     new FencedWithoutCause(),
     new RemovedNodeFenced(),
     new RevokedTicketReturns(),
+    new FormerOwnerObeyed(),
+    new RemoteDisturbed(),
   ];
 }

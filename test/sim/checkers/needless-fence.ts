@@ -2,6 +2,7 @@
 // fence can be proved needless from outside: a late datagram is reason enough.)
 
 import type { Checker, Facts, Observation } from "../observations.ts";
+import { GUEST } from "../remote/dials.ts";
 
 export class NeedlessFence implements Checker {
   readonly name = "needless-fence";
@@ -14,6 +15,7 @@ export class NeedlessFence implements Checker {
     if (!dials.calm || this.#isOver) return undefined;
     if (seen.seen === "access" && !seen.hasAccess) return `${seen.node.name} is cut off, and nothing has failed`;
     if (seen.seen !== "power" || seen.power === "on" || seen.why.startsWith("by an operator")) return undefined;
+    if (seen.node.name === GUEST && seen.node.active().length === 0) return undefined;
     return `${seen.node.name} loses its power ${seen.why}, and nothing has failed`;
   }
 }

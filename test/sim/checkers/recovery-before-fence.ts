@@ -9,7 +9,7 @@ import { usesWatchdogs } from "../setups.ts";
 
 export class RecoveryBeforeFence implements Checker {
   readonly name = "recovery-before-fence";
-  readonly sees = ["power", "access", "ended", "standing", "agent-call"] as const;
+  readonly sees = ["power", "access", "ended", "standing", "event", "remote-attached", "agent-call"] as const;
   /** The resources of a machine when a primary view was established without it, and its last incarnation in a primary view. */
   readonly #held = new Map<NodeFacts, { readonly resources: ReadonlySet<string>; readonly incarnation: Incarnation }>();
   readonly #member = new Map<NodeId, Incarnation>();
@@ -30,6 +30,11 @@ export class RecoveryBeforeFence implements Checker {
           this.#held.set(node, { resources: new Set(node.active()), incarnation: this.#member.get(node.id) ?? 0 });
         }
       }
+    }
+    if (seen.seen === "remote-attached") this.#held.delete(seen.node);
+    if (seen.seen === "event" && seen.event.code === "remote-lost" && seen.node.life?.standing?.primary === true) {
+      const lost = facts.remotes?.find(({ name }) => name === seen.event.node);
+      if (lost !== undefined) this.#held.set(lost, { resources: new Set(lost.active()), incarnation: 0 });
     }
     if (seen.seen !== "agent-call" || seen.call.verb !== "start") return undefined;
     const service = serviceOf(seen.resource);

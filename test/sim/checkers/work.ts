@@ -5,7 +5,8 @@ import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { WORLD_EPOCH_MS } from "../../../runtime/sim/clock.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { singleResources } from "../configuration.ts";
-import { canWrite, type Facts } from "../observations.ts";
+import { canWrite, type Facts, machinesOf } from "../observations.ts";
+import { remoteAndGuestNames } from "../remote/dials.ts";
 import { primitivesOf, serviceOf } from "../resources/definitions.ts";
 
 /** Says what is missing; undefined when nothing is. */
@@ -19,11 +20,12 @@ export function workMissing(facts: Facts): string | undefined {
   }
   const plan = planOf(cib, facts.nowMs);
   if (plan.actions.length > 0) return `still to be done: ${plan.actions.join(", ")}`;
+  const connections = remoteAndGuestNames(facts.dials.remotes);
   const wanted = new Set<string>();
   for (const { resource, node, role } of plan.placements) {
-    if (node === undefined || role === "Stopped") continue;
+    if (node === undefined || role === "Stopped" || connections.includes(resource)) continue;
     wanted.add(serviceOf(resource));
-    const computer = facts.nodes.find((each) => each.name === node);
+    const computer = machinesOf(facts).find((each) => each.name === node);
     const state = computer?.state(serviceOf(resource));
     if (
       childNamed(childNamed(childNamed(cib, "configuration"), "resources"), "primitive", resource)?.attributes[
@@ -37,7 +39,7 @@ export function workMissing(facts: Facts): string | undefined {
   }
 
   const configured = primitivesOf(cib);
-  const leftover = facts.members.flatMap((node) => node.active()).find((service) => !configured.has(service));
+  const leftover = [...facts.members, ...(facts.remotes ?? [])].flatMap((node) => node.active()).find((service) => !configured.has(service));
   if (leftover !== undefined) return `${leftover} is deleted, and still runs`;
 
   const idle = singleResources(facts.dials).filter((service) => configured.has(service) && !wanted.has(service));

@@ -8,6 +8,7 @@ import { wantedVoters } from "../../../runtime/services/validation.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { allCheckers } from "../checkers/all.ts";
 import { filesMissing } from "../checkers/files.ts";
+import { remotesMissing } from "../checkers/remotes.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import { workMissing } from "../checkers/work.ts";
 import { isOlderRelease } from "../dials.ts";
@@ -16,7 +17,7 @@ import type { Facts } from "../observations.ts";
 import { kernelConfig } from "./kernel.ts";
 
 function whatIsMissing(facts: Facts): string | undefined {
-  return membersMissing(facts) ?? filesMissing(facts) ?? workMissing(facts);
+  return membersMissing(facts) ?? filesMissing(facts) ?? remotesMissing(facts) ?? workMissing(facts);
 }
 
 /** Kernel and services. */

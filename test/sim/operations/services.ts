@@ -6,7 +6,7 @@ import { plan } from "../../../runtime/model/edits/plan.ts";
 import { renameEdits } from "../../../runtime/model/edits/references.ts";
 import { deleteEdits } from "../../../runtime/model/edits/remove.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
-import { CLONED, primitiveNames, singleResources } from "../configuration.ts";
+import { CLONED, GROUP_MEMBERS, primitiveNames } from "../configuration.ts";
 import { agentsFor, PROMOTABLE, parametersElement, primitivesOf, renamedId } from "../resources/definitions.ts";
 import type { World } from "../world.ts";
 import { change, newestCib, type Script } from "./script.ts";
@@ -32,7 +32,7 @@ function withOtherPort(random: Random): Rewrite {
 }
 
 function anyService({ dials }: World, random: Random): string {
-  return random.pick([...singleResources(dials), CLONED, PROMOTABLE]);
+  return random.pick([...primitiveNames(dials), ...GROUP_MEMBERS, CLONED, PROMOTABLE]);
 }
 
 export function rename(world: World, random: Random): Script {

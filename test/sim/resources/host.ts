@@ -65,6 +65,10 @@ export class SimulatedHost implements AgentHost {
   /** Begins a process in that boot of the machine, and returns the start records that it finds. */
   open(boot: string): ResourceIdentity[] {
     this.#memory = this.#newMemory(boot);
+    return this.recorded();
+  }
+
+  recorded(): ResourceIdentity[] {
     return this.#memory.records.resources();
   }
 

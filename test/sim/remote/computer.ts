@@ -1,0 +1,46 @@
+// A remote or guest node of the simulation, with the agents and start records that members have.
+
+import type { ResourceIdentity } from "../../../runtime/services/calls.ts";
+import type { ResourceState } from "../../../runtime/sim/observations.ts";
+import { RemoteMachine } from "../../../runtime/sim/remote-machine.ts";
+import type { Agents } from "../resources/agents.ts";
+import type { SimulatedHost } from "../resources/host.ts";
+import type { Services } from "../resources/services.ts";
+import { createWorkload } from "../resources/workload.ts";
+import type { World } from "../world.ts";
+
+const BOOT_MS = 3_000;
+
+export class RemoteComputer extends RemoteMachine {
+  readonly services: Services;
+  readonly programs: Agents;
+  readonly agents: SimulatedHost;
+
+  constructor(world: World, id: number, name: string) {
+    const { clockDrift, restartMs, disk } = world.dials;
+    const random = world.random.fork(name);
+    const clockRate = 1 + random.between(-clockDrift, clockDrift);
+    super(world, { id, name, random, clockRate, bootMs: BOOT_MS, restartMs, syncMs: disk.syncMs });
+
+    const { services, programs, agents } = createWorkload(world, this, random);
+    this.services = services;
+    this.programs = programs;
+    this.agents = agents;
+  }
+
+  state(resource: string): ResourceState {
+    return this.services.state(resource);
+  }
+
+  active(): readonly string[] {
+    return this.services.active();
+  }
+
+  recorded(): readonly ResourceIdentity[] {
+    return this.agents.recorded();
+  }
+
+  protected openAgents(): void {
+    this.agents.open(this.boot);
+  }
+}

@@ -1,0 +1,119 @@
+// A quiet cluster of three members and many remote nodes with one service each, for measurements.
+
+import { element } from "../../../runtime/kernel/cib/element.ts";
+import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
+import type { DaemonMessage, OwnerMessage } from "../../../runtime/services/remote/contract.ts";
+import { Random } from "../../../runtime/sim/random.ts";
+import { membersMissing } from "../checkers/whole.ts";
+import { fenceDevice } from "../configuration.ts";
+import { type Dials, drawDials, withoutFaults } from "../dials.ts";
+import { allLayers } from "../layers/all.ts";
+import { passTime } from "../run.ts";
+import { Trace } from "../trace.ts";
+import { World } from "../world.ts";
+import { connection, dummy } from "./configuration.ts";
+import { drawRemotes, type RemoteDials, remoteNames } from "./dials.ts";
+
+const MEMBERS = 3;
+const STEP_MS = 1_000;
+/** In virtual time. */
+const START_BOUND_MS = 600_000;
+
+export interface Traffic {
+  readonly linkMessages: number;
+  /** Of the messages as JSON. */
+  readonly linkBytes: number;
+  /** Between the members. */
+  readonly datagrams: number;
+}
+
+export class Fleet {
+  readonly world: World;
+  readonly #remotes: RemoteDials;
+
+  /** Resolves when every service runs on its node. */
+  static async start(remoteNodes: number): Promise<Fleet> {
+    const fleet = new Fleet(remoteNodes);
+    const { world } = fleet;
+    for (const node of [...world.members, ...world.remotes]) node.switchPower("on", "at the beginning");
+    await fleet.until(() => membersMissing(world));
+
+    let refusal: string | undefined;
+    world.operators.submit("the configuration", fleet.#edits(), (outcome) => {
+      if (outcome.outcome !== "done") refusal = outcome.reason;
+    });
+    await fleet.until(() => {
+      if (refusal !== undefined) throw new Error(refusal);
+      const idle = world.remotes.filter((node) => node.state(serviceOn(node.name)) !== "running");
+      return idle.length === 0 ? membersMissing(world) : `${idle.length} services do not run`;
+    });
+    return fleet;
+  }
+
+  private constructor(nodes: number) {
+    const random = new Random("fleet");
+    const plain = { hasGuest: false, silenceSeconds: 30, reconnectSeconds: 0, allowsMigration: true };
+    this.#remotes = { ...drawRemotes(random.fork("remotes")), nodes, ...plain };
+
+    const layer = { ...allLayers, makeCheckers: () => [] };
+    this.world = new World(random, quietDials(random.fork("dials"), this.#remotes), layer, new Trace(undefined), {});
+  }
+
+  /** Lets virtual time pass, and counts what is sent in it. */
+  async measure(durationMs: number): Promise<Traffic> {
+    const { links, network, nowMs } = this.world;
+    const sentBefore = network.sent;
+    let linkMessages = 0;
+    let linkBytes = 0;
+    links.onSend = (message: OwnerMessage | DaemonMessage) => {
+      linkMessages += 1;
+      linkBytes += Buffer.byteLength(JSON.stringify(message));
+    };
+
+    await passTime(this.world, nowMs + durationMs);
+    links.onSend = () => undefined;
+    return { linkMessages, linkBytes, datagrams: network.sent - sentBefore };
+  }
+
+  /** Lets virtual time pass until nothing is missing. */
+  async until(whatIsMissing: () => string | undefined): Promise<void> {
+    const { world } = this;
+    const endMs = world.nowMs + START_BOUND_MS;
+    for (let missing = whatIsMissing(); missing !== undefined; missing = whatIsMissing()) {
+      const problem = world.violations[0]?.text ?? (world.nowMs < endMs ? undefined : missing);
+      if (problem !== undefined) throw new Error(problem);
+      await passTime(world, world.nowMs + STEP_MS);
+    }
+  }
+
+  /** A service is probed only on its node. Otherwise the status would grow with the square of the nodes. */
+  #edits(): CibEdit[] {
+    const put = (parent: typeof RESOURCES, content: ReturnType<typeof element>): CibEdit => ({ edit: "put", parent, element: content });
+    const perNode = remoteNames(this.#remotes).flatMap((node) => {
+      const rsc = serviceOn(node);
+      const place = { id: `${rsc}-place`, rsc, node, score: "INFINITY", "resource-discovery": "exclusive" };
+      return [
+        put(RESOURCES, connection(node, this.#remotes)),
+        put(RESOURCES, dummy(rsc)),
+        put(CONSTRAINTS, element("rsc_location", place)),
+      ];
+    });
+    return [put(RESOURCES, fenceDevice(this.world.dials)), ...perNode];
+  }
+}
+
+export function serviceOn(node: string): string {
+  return `service-${node}`;
+}
+
+function quietDials(random: Random, remotes: RemoteDials): Dials {
+  const { featureLevels: _older, planAsideMs: _aside, alerts: _alerts, ...dials } = withoutFaults(drawDials(random, MEMBERS));
+  return {
+    ...dials,
+    remotes,
+    network: { ...dials.network, links: 1, duplicateRate: 0 },
+    disk: { ...dials.disk, realStore: false },
+    agents: { ...dials.agents, durationMs: 20 },
+  };
+}
