@@ -98,7 +98,7 @@ export class DaemonProcess implements ProcessFacts {
   }
 
   /** Simulates SIGSTOP. Returns a function that resumes. */
-  stop(): () => void {
+  stop(_threads: "all"): () => void {
     this.#thread.stop();
     return () => {
       this.#runningSinceMs = this.#environment.queue.nowMs;

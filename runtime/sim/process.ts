@@ -298,7 +298,9 @@ export class Process implements ProcessFacts {
     }
   }
 
-  #publish(effect: Extract<NodeEffect, { type: "change-answer" | "request-answer" | "cib" | "standing" | "event" }>): void {
+  #publish(
+    effect: Extract<NodeEffect, { type: "change-answer" | "request-answer" | "cib" | "standing" | "event" }>,
+  ): void {
     const environment = this.#environment;
     const by = { node: this.#computer, incarnation: this.incarnation };
     switch (effect.type) {

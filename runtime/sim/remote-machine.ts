@@ -28,7 +28,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
   readonly name: string;
   readonly random: Random;
   readonly clock: Clock;
-  abstract readonly agents: AgentHost & { processEnded(): void };
+  abstract readonly agents: AgentHost & { open?(boot: string): unknown; processEnded(): void };
   ownership: Ownership | undefined;
   /** Why writes fail. */
   diskFailure: string | undefined;
@@ -53,8 +53,6 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
   abstract state(resource: string): ResourceState;
   abstract active(): readonly string[];
   abstract recorded(): readonly ResourceIdentity[];
-  /** A process is about to start. */
-  protected abstract openAgents(): void;
 
   get boot(): string {
     return `${this.name}.${this.boots}`;
@@ -112,7 +110,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
       if (this.#power === "off" || boots !== this.boots) return;
 
       this.#incarnation += 1;
-      this.openAgents();
+      this.agents.open?.(this.boot);
       this.#process = new DaemonProcess(this.#environment, this, this.#incarnation);
       this.#environment.observe({ seen: "started", node: this, incarnation: this.#incarnation });
       this.#process.start();

@@ -7,13 +7,14 @@ import { sharedRecord } from "../model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "../model/status/instances.ts";
 import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";
+import type { Recheck } from "../services/operation.ts";
 import { RECORD_DIFFERS } from "../services/shared-records.ts";
 
 export interface LocalNode {
   readonly name: string;
-  /** Valid only while Systole runs on the node. */
+  /** Valid only while Systole runs on the node. For a remote node it is its owner's. */
   machine(): NodeMachine;
-  input(input: NodeInput): void;
+  input(input: Recheck): void;
   request(input: (id: string) => NodeInput): Promise<RequestOutcome>;
 }
 

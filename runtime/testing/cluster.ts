@@ -14,10 +14,12 @@ import { sharedRecord } from "../model/records/shared-record.ts";
 import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
 import type { NodeMachine } from "../services/node.ts";
+import { AWAITED, ownerOf, remoteState } from "../services/remote/node-state.ts";
 import type { Promoted } from "../services/switchovers.ts";
 import { ClusterHarness } from "./harness.ts";
 import type { SimulatedHost } from "./host.ts";
 import { refuseIfVetoed, runAction } from "./operator.ts";
+import type { RemoteHost } from "./remote-host.ts";
 import { buildScenario, type Scenario } from "./scenario.ts";
 import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./types.ts";
 
@@ -56,6 +58,10 @@ class SimulatedCluster implements TestCluster {
     return this.#harness.names.map(({ name }) => name);
   }
 
+  get remoteNodes(): readonly string[] {
+    return this.#harness.remotes.map(({ name }) => name);
+  }
+
   get log(): readonly string[] {
     return this.#harness.log;
   }
@@ -70,7 +76,7 @@ class SimulatedCluster implements TestCluster {
 
   isolate(node: string): void {
     const { id } = this.#node(node);
-    const others = this.#harness.names.map((each) => each.id).filter((each) => each !== id);
+    const others = this.#harness.machines.map((each) => each.id).filter((each) => each !== id);
     this.#harness.record(`${node} is isolated`);
     this.#partitions.get(node)?.();
     this.#partitions.set(node, this.#harness.network.partition([[id], others]));
@@ -194,6 +200,12 @@ class SimulatedCluster implements TestCluster {
     return nodeMachine && sharedRecord(nodeMachine.cib, resource);
   }
 
+  owner(remoteNode: string): string | undefined {
+    const cib = this.#nodeMachine()?.cib;
+    const owner = cib && ownerOf(cib, this.#node(remoteNode).name);
+    return this.#harness.names.find(({ id }) => id === owner?.member)?.name;
+  }
+
   isOn(node: string): boolean {
     return this.#node(node).power === "on";
   }
@@ -211,10 +223,10 @@ class SimulatedCluster implements TestCluster {
   calm = this.settle;
   pass = this.advance;
 
-  #node(name: string): SimulatedHost {
-    const found = this.#harness.nodes.find((node) => node.name === name);
-    if (found === undefined) throw new Error(`There is no node ${name}: there are ${this.nodes.join(", ")}.`);
-    return found;
+  #node(name: string): SimulatedHost | RemoteHost {
+    const found = this.#harness.machines.find((node) => node.name === name);
+    if (found !== undefined) return found;
+    throw new Error(`There is no node ${name}: there are ${[...this.nodes, ...this.remoteNodes].join(", ")}.`);
   }
 
   #topLevelId(resource: string): string {
@@ -261,7 +273,8 @@ class SimulatedCluster implements TestCluster {
   #isSettled(): boolean {
     const { queue, lastEventMs: lastNewsMs, nodes } = this.#harness;
     if (queue.nowMs - lastNewsMs < QUIET_MS) return false;
-    if (nodes.some(({ power, life }) => power === "on" && life === undefined)) return false;
+    if (this.#harness.machines.some(({ power, life }) => power === "on" && life === undefined)) return false;
+    if (this.#harness.remotes.some((remote) => this.#isMisjudged(remote))) return false;
     // A frozen or isolated node has pending work for as long as that lasts.
     const awake = nodes.filter(({ name, life }) => life?.runningSinceMs !== undefined && !this.#partitions.has(name));
     return awake.every((node) => {
@@ -273,6 +286,15 @@ class SimulatedCluster implements TestCluster {
         nodeMachine.inFlight.length === 0
       );
     });
+  }
+
+  /** The cluster has yet to notice that a remote node is gone, or that it is back. */
+  #isMisjudged({ name, life }: RemoteHost): boolean {
+    const cib = this.#nodeMachine()?.cib;
+    if (cib === undefined) return false;
+
+    const answers = life?.runningSinceMs !== undefined && !this.#partitions.has(name);
+    return answers ? AWAITED in (remoteState(cib, name)?.attributes ?? {}) : ownerOf(cib, name) !== undefined;
   }
 
   /** Describes a service that has died without its monitor reporting it yet. */
@@ -334,8 +356,11 @@ function activitiesOf(resources: readonly ResourceStatus[], id: string): readonl
 
 /** Starts a cluster in virtual time, with the real kernel, services and scheduler and your plugins. Resolves when it has settled. */
 export async function testCluster(setup: ClusterSetup | ConfiguredCluster): Promise<TestCluster> {
-  const cluster = new SimulatedCluster(buildScenario(setup));
-  for (const node of cluster.nodes) cluster.boot(node);
+  const scenario = buildScenario(setup);
+  const cluster = new SimulatedCluster(scenario);
+  // A guest boots when its machine is started.
+  const remotes = scenario.remotes.filter(({ host }) => host === undefined);
+  for (const { name } of [...scenario.names, ...remotes]) cluster.boot(name);
   await cluster.settle();
   return cluster;
 }

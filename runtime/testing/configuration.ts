@@ -49,6 +49,13 @@ function resource(id: string, service: Service): Element {
   ]);
 }
 
+function connection(id: string): Element {
+  const monitor = element("op", { id: `${id}-monitor`, name: "monitor", interval: "10s", timeout: "10s" });
+  return element("primitive", { id, class: "ocf", provider: "pacemaker", type: "remote" }, [
+    element("operations", {}, [monitor]),
+  ]);
+}
+
 function constraintsOf(id: string, service: Service, resources: Readonly<Record<string, Service>>): Element[] {
   const rsc = topLevelId(id, service);
   const list: Element[] = [];
@@ -87,11 +94,11 @@ function alertsOf(alerts: NonNullable<ClusterSetup["alerts"]>): Element[] {
 
 /** The initial CIB. */
 export function initialCib(
-  { resources, fencing, alerts = {} }: ClusterSetup,
+  { resources, fencing, alerts = {}, remoteNodes = [] }: ClusterSetup,
   nodes: readonly { id: number; name: string }[],
 ): Element {
   const options = pairs("cluster_property_set", "options", { "stonith-enabled": true, "stonith-action": "off" });
-  const names = nodes.map(({ name }) => name).join(" ");
+  const names = [...nodes.map(({ name }) => name), ...remoteNodes].join(" ");
   const type = fencing === "watchdog" ? "systole:watchdog" : `systole:${fencing?.device.spec.name ?? "power"}`;
   const device = element("primitive", { id: POWER, class: "stonith", type }, [
     pairs("instance_attributes", `${POWER}-parameters`, { pcmk_host_list: names }),
@@ -104,7 +111,11 @@ export function initialCib(
       {},
       nodes.map(({ id, name }) => element("node", { id: `${id}`, uname: name })),
     ),
-    element("resources", {}, [device, ...services.map(([id, service]) => resource(id, service))]),
+    element("resources", {}, [
+      device,
+      ...remoteNodes.map(connection),
+      ...services.map(([id, service]) => resource(id, service)),
+    ]),
     element(
       "constraints",
       {},

@@ -9,6 +9,7 @@ import { readDevices } from "../services/fencer/devices.ts";
 import type { NodeMachine } from "../services/node.ts";
 import { HandleCodec } from "../sim/codec.ts";
 import type { SimEnvironment, SimMachine } from "../sim/environment.ts";
+import { Links } from "../sim/links.ts";
 import { Network } from "../sim/network.ts";
 import type { Observation } from "../sim/observations.ts";
 import { EventQueue } from "../sim/queue.ts";
@@ -19,6 +20,7 @@ import { pluginArbiter } from "./arbiter.ts";
 import { type HostComponents, SimulatedHost } from "./host.ts";
 import { createNodeMachine } from "./node-machine.ts";
 import { builtInSwitch, type PowerHost, pluginDevice } from "./power.ts";
+import { RemoteHost } from "./remote-host.ts";
 import { PendingRequests } from "./requests.ts";
 import type { NamedNode, Scenario } from "./scenario.ts";
 import { VirtualCalls } from "./virtual-call.ts";
@@ -44,11 +46,15 @@ export class ClusterHarness implements SimEnvironment {
   readonly random: Random;
   readonly dials;
   readonly network: Network;
+  readonly links: Links;
   readonly codec: HandleCodec;
   readonly wire = undefined;
   readonly arbiter: SimEnvironment["arbiter"];
   readonly names: readonly NamedNode[];
   readonly nodes: readonly SimulatedHost[];
+  readonly remotes: readonly RemoteHost[];
+  /** Members and remote nodes. */
+  readonly machines: readonly (SimulatedHost | RemoteHost)[];
   readonly calls: VirtualCalls;
   readonly requests = new PendingRequests(this.queue);
   readonly operators: SimEnvironment["operators"] = {
@@ -83,8 +89,9 @@ export class ClusterHarness implements SimEnvironment {
       threadDelayMs: speed.between(0, 0.2),
     };
     this.names = names;
-    const ids = this.names.map(({ id }) => id);
+    const ids = [...names, ...scenario.remotes].map(({ id }) => id);
     this.network = new Network(this.queue, this.random.fork("network"), this.dials.network, ids);
+    this.links = new Links(this.queue, this.network);
     this.codec = new HandleCodec(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
     this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
@@ -93,10 +100,16 @@ export class ClusterHarness implements SimEnvironment {
     this.nodes = this.names.map(
       (node) => new SimulatedHost(this, node, this.random.fork(node.name), disk, founding, createComponents),
     );
+    this.remotes = scenario.remotes.map(
+      (node) =>
+        new RemoteHost(this, node, this.random.fork(node.name), (home) => this.#remoteServices(home, parameters)),
+    );
+    this.machines = [...this.nodes, ...this.remotes];
+    const outlets = [...this.nodes, ...this.remotes.filter(({ machineResource }) => machineResource === undefined)];
     this.#power =
       fencing === undefined || fencing === "watchdog"
-        ? builtInSwitch(this.queue, this.random.fork("power"), this.nodes, readDevices(founding))
-        : pluginDevice(this.calls, fencing, parameters.device, this.nodes);
+        ? builtInSwitch(this.queue, this.random.fork("power"), outlets, readDevices(founding))
+        : pluginDevice(this.calls, fencing, parameters.device, outlets);
   }
 
   #componentFactory(parameters: PluginParameters): (home: SimulatedHost) => HostComponents {
@@ -112,25 +125,33 @@ export class ClusterHarness implements SimEnvironment {
       onDelivery,
     };
     return (home) => ({
-      services: this.#services(home, parameters),
+      services: this.#services(home, () => home, parameters),
       sinks: deps && new AlertRunner(home.name, deps),
       hasWatchdog: fencing === "watchdog",
     });
   }
 
-  #services(home: SimulatedHost, parameters: PluginParameters): AgentRunner {
+  #remoteServices(home: RemoteHost, parameters: PluginParameters): AgentRunner {
+    const owner = (): SimulatedHost =>
+      this.nodes.find(({ name }) => name === home.ownership?.owner) ??
+      assert.fail(`${home.name} has never had an owner`);
+    return this.#services(home, owner, parameters);
+  }
+
+  /** `member`: where the agents read the cluster's state, and send their requests. */
+  #services(home: SimulatedHost | RemoteHost, member: () => SimulatedHost, parameters: PluginParameters): AgentRunner {
     return new AgentRunner({
       node: {
         name: home.name,
-        machine: () => this.#nodeMachines.get(home) ?? assert.fail(`Systole has never run on ${home.name}`),
+        machine: () => this.#nodeMachines.get(member()) ?? assert.fail(`Systole has never run on ${member().name}`),
         input: (input) => home.life?.input(input),
-        request: (input) => this.requests.send(home, input),
+        request: (input) => this.requests.send(member(), input),
       },
       resources: this.#scenario.resources,
       parameters: parameters.resources,
       calls: this.calls,
       takeFault: (resource, verb) => this.#takeFault(resource, verb),
-      onAttribute: (name, value) => home.life?.input({ type: "attribute", name, value }),
+      onAttribute: (name, value) => home.life?.input({ type: "attribute", name, value, dampeningMs: 0 }),
       changed: (resource, state) => this.observe({ seen: "resource", node: home, resource, state }),
     });
   }
@@ -166,15 +187,23 @@ export class ClusterHarness implements SimEnvironment {
       this.record(`${observation.node.name} is powered ${observation.power}, ${observation.why}`);
     else if (observation.seen === "started") this.record(`Systole starts on ${observation.node.name}`);
     else if (observation.seen === "ended") this.record(`Systole exits on ${observation.node.name}: ${observation.why}`);
-    else if (observation.seen === "resource") this.#checkSingleInstance(observation.resource);
+    else if (observation.seen === "resource") this.#resourceChanged(observation.resource);
     else if (observation.seen === "cib") this.lastEventMs = this.queue.nowMs;
+  }
+
+  #resourceChanged(resource: string): void {
+    this.#checkSingleInstance(resource);
+
+    const guest = this.remotes.find(({ machineResource }) => machineResource === resource);
+    const isHosted = this.machines.some((node) => node.state(resource) !== "stopped");
+    guest?.switchPower(isHosted ? "on" : "off", `with ${resource}`);
   }
 
   /** A service that is active or promoted on two nodes would corrupt its data. */
   #checkSingleInstance(resource: string): void {
     if (this.#scenario.cloned.has(resource)) return;
     const promotable = this.#scenario.resources[resource]?.promotable === true;
-    const where = this.nodes.filter((node) => {
+    const where = this.machines.filter((node) => {
       const state = node.state(resource);
       return promotable ? state === "promoted" : state !== "stopped";
     });

@@ -8,10 +8,12 @@ import { configurationOf } from "../model/as-code/build.ts";
 import { readDocument } from "../model/as-code/document.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { lastWritten } from "../model/cib/moment.ts";
+import { remoteNodes } from "../model/cib/remote-nodes.ts";
 import { readResource } from "../model/cib/resources.ts";
 import { resourcePlaces } from "../model/edits/plan.ts";
 import { isPromotable as isPromotableClone } from "../model/status/resources.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
+import { withRemoteKeys } from "../sim/remote-keys.ts";
 import { initialCib, topLevelId } from "./configuration.ts";
 import type { ClusterSetup, ConfiguredCluster, Service } from "./types.ts";
 
@@ -20,8 +22,15 @@ export interface NamedNode {
   readonly name: string;
 }
 
-export interface Scenario extends Omit<ClusterSetup, "nodes"> {
+/** Its id is only an address in the simulated network. */
+export interface NamedRemote extends NamedNode {
+  /** The resource that runs a guest's machine. */
+  readonly host: string | undefined;
+}
+
+export interface Scenario extends Omit<ClusterSetup, "nodes" | "remoteNodes"> {
   readonly names: readonly NamedNode[];
+  readonly remotes: readonly NamedRemote[];
   /** The initial CIB. */
   readonly initialCib: Element;
   /** The top-level resource of each service: its clone, its group or itself. */
@@ -36,14 +45,36 @@ function numbered(names: readonly string[]): NamedNode[] {
   return names.map((name, at) => ({ id: at + 1, name }));
 }
 
+/** Finds the remote and guest nodes, and gives them their keys. */
+function withRemotes(cib: Element, members: readonly NamedNode[]): Pick<Scenario, "initialCib" | "remotes"> {
+  const found = [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
+  const remotes = found.map(({ name, host }, at) => ({ id: members.length + 1 + at, name, host }));
+  const names = remotes.map(({ name }) => name);
+  return { initialCib: withRemoteKeys(cib, names), remotes };
+}
+
+function checkRemoteNames(
+  { remoteNodes: names = [], resources, fencing }: ClusterSetup,
+  members: readonly NamedNode[],
+): void {
+  const taken = new Set([...members.map(({ name }) => name), ...Object.keys(resources)]);
+  for (const name of names) {
+    if (taken.has(name)) throw new Error(`The remote node ${name} has the name of a node or a resource. Rename it.`);
+    taken.add(name);
+  }
+  if (names.length > 0 && fencing === "watchdog")
+    throw new Error('Remote nodes of a test cluster have no watchdog. Leave out `fencing: "watchdog"`.');
+}
+
 export function buildScenario(setup: ClusterSetup | ConfiguredCluster): Scenario {
   if ("configuration" in setup) return scenarioOfConfiguration(setup);
   const { nodes = DEFAULT_NODES, resources } = setup;
   const names = numbered(Array.from({ length: nodes }, (_, at) => `n${at + 1}`));
+  checkRemoteNames(setup, names);
   const topLevelIds = Object.fromEntries(
     Object.entries(resources).map(([id, service]) => [id, topLevelId(id, service)]),
   );
-  return { ...setup, names, initialCib: initialCib(setup, names), topLevelIds, cloned: new Set() };
+  return { ...setup, names, ...withRemotes(initialCib(setup, names), names), topLevelIds, cloned: new Set() };
 }
 
 function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }: ConfiguredCluster): Scenario {
@@ -70,7 +101,7 @@ function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], se
   for (const [id, { element: primitive, parents }] of resourcePlaces(initialCib)) {
     if (primitive.name !== "primitive") continue;
     hasWatchdog ||= primitive.attributes["type"] === WATCHDOG;
-    if (primitive.attributes["class"] === "stonith") continue;
+    if (primitive.attributes["class"] === "stonith" || remoteNodes(initialCib).has(id)) continue;
     const [outer = primitive] = parents;
     const isPromotable = isPromotableClone(readResource(reading, outer));
     resources[id] = isPromotable ? { agent: stateful, promotable: true } : { agent: dummy };
@@ -80,7 +111,7 @@ function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], se
   return {
     seed,
     names,
-    initialCib,
+    ...withRemotes(initialCib, names),
     resources,
     topLevelIds,
     cloned,

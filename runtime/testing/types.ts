@@ -59,6 +59,8 @@ export type ThirdVote = ClusterArbiter;
 export interface ClusterSetup {
   /** Number of nodes, named n1, n2, ... Default 3. */
   readonly nodes?: number;
+  /** Names of remote nodes. They run services and have no vote. Each has an outlet at the fence device. */
+  readonly remoteNodes?: readonly string[];
   /** Determines all latencies: the same seed gives the same run. Default 1. */
   readonly seed?: number;
   /** By id. */
@@ -94,8 +96,10 @@ export interface SwitchoverOptions {
 
 /** A cluster in virtual time. Faults and commands take effect at once; `settle()` waits for the cluster's reaction. */
 export interface TestCluster {
-  /** Names of the nodes. */
+  /** Names of the members. */
   readonly nodes: readonly string[];
+  /** Names of the remote and guest nodes. Faults and commands take them like members. */
+  readonly remoteNodes: readonly string[];
   /** The event log, one line per event. The same seed gives the same log. */
   readonly log: readonly string[];
 
@@ -148,6 +152,8 @@ export interface TestCluster {
   report(resource: string, node: string): Omit<ResourceReport, "state">;
   /** The value of the service's `ctx.record`. */
   record(resource: string): string | undefined;
+  /** The member that holds the connection of a remote node. Undefined if there is none. */
+  owner(remoteNode: string): string | undefined;
   /** Whether the node has power. A fenced node has none. */
   isOn(node: string): boolean;
   /** The fake world of the service on that node, with its files and command history. */

@@ -216,7 +216,7 @@ export class Computer implements NodeFacts {
       return;
     }
     const plan = this.#plan;
-    this.disk.open(foundingCib(this.#world.names, this.#world.register), (initial) => {
+    this.disk.open(this.#world.foundingCib(), (initial) => {
       if (plan !== this.#plan || this.#process !== undefined) return;
       this.#world.observe({ seen: "store-opened", node: this, initial });
       this.#incarnation += 1;

@@ -36,7 +36,8 @@ export class Coverage {
     const setup = setupName(result.setup);
     this.#setups.set(setup, (this.#setups.get(setup) ?? 0) + 1);
     for (const kind of OPERATION_KINDS) this.#operations[kind] += result.operations[kind];
-    for (const [kind, count] of Object.entries(result.faults)) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
+    for (const [kind, count] of Object.entries(result.faults))
+      this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
   }
 
   /** The last lines of every run. */

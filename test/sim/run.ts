@@ -10,8 +10,8 @@ import {
   reduced,
   withFailingOwners,
   withoutFaults,
-  withRemotes,
   withoutProbes,
+  withRemotes,
 } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";

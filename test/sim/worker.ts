@@ -29,7 +29,17 @@ export interface Task {
 /** The task that searches for an injected bug in its scenario. */
 export function taskFor(injectedBug: InjectedBug, seed: number): Task {
   const { nodes, minutes, layer, setup, remote = false } = INJECTED_BUGS[injectedBug];
-  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, remote, injectedBug };
+  return {
+    seed,
+    nodes,
+    minutes,
+    layer,
+    codec: false,
+    setup: { ...PLAIN_SETUP, ...setup },
+    small: false,
+    remote,
+    injectedBug,
+  };
 }
 
 /** Runs one task in this process. */

@@ -14,11 +14,12 @@ import { Links } from "../../runtime/sim/links.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
+import { withRemoteKeys } from "../../runtime/sim/remote-keys.ts";
 import { Arbiter, REGISTER } from "./arbiter.ts";
 import { Archive } from "./archive.ts";
 import { logCheckers } from "./checkers/all.ts";
 import { Computer } from "./computer.ts";
-import type { NodeName } from "./configuration.ts";
+import { foundingCib, type NodeName } from "./configuration.ts";
 import { Devices } from "./devices.ts";
 import type { Dials } from "./dials.ts";
 import type { Layer } from "./layer.ts";
@@ -166,6 +167,10 @@ export class World implements Facts {
   /** The register of an arbiter that has its vote from the beginning: where there are no services, nobody gives it one. */
   get register(): string | undefined {
     return this.hasServices || this.dials.arbiter === undefined ? undefined : REGISTER;
+  }
+
+  foundingCib(): Element {
+    return withRemoteKeys(foundingCib(this.names, this.register), remoteAndGuestNames(this.dials.remotes));
   }
 
   createNode(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {

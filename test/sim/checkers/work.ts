@@ -39,7 +39,9 @@ export function workMissing(facts: Facts): string | undefined {
   }
 
   const configured = primitivesOf(cib);
-  const leftover = [...facts.members, ...(facts.remotes ?? [])].flatMap((node) => node.active()).find((service) => !configured.has(service));
+  const leftover = [...facts.members, ...(facts.remotes ?? [])]
+    .flatMap((node) => node.active())
+    .find((service) => !configured.has(service));
   if (leftover !== undefined) return `${leftover} is deleted, and still runs`;
 
   const idle = singleResources(facts.dials).filter((service) => configured.has(service) && !wanted.has(service));

@@ -39,8 +39,4 @@ export class RemoteComputer extends RemoteMachine {
   recorded(): readonly ResourceIdentity[] {
     return this.agents.recorded();
   }
-
-  protected openAgents(): void {
-    this.agents.open(this.boot);
-  }
 }

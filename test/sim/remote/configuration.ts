@@ -31,7 +31,11 @@ export function connection(name: string, dials: RemoteDials): Element {
 }
 
 export function dummy(id: string, more: readonly Element[] = []): Element {
-  const operations = [operation(id, "monitor", 10, "5s"), operation(id, "start", 0, "10s"), operation(id, "stop", 0, "10s")];
+  const operations = [
+    operation(id, "monitor", 10, "5s"),
+    operation(id, "start", 0, "10s"),
+    operation(id, "stop", 0, "10s"),
+  ];
   return element("primitive", { id, ...DUMMY }, [...more, element("operations", {}, operations)]);
 }
 

@@ -145,7 +145,7 @@ export class RemoteFaults {
 
     if (kind === "daemon-crash") node.processEnds("killed");
     else if (kind === "daemon-crash-at-effect") life.effectsUntilCrash = this.#random.integer(0, 30);
-    else if (kind === "daemon-pause") this.#lasting(this.#random.pick([300, 1_500, 6_000]), life.stop());
+    else if (kind === "daemon-pause") this.#lasting(this.#random.pick([300, 1_500, 6_000]), life.stop("all"));
     else life.input({ type: "shutdown", keepsServices: kind === "daemon-restart" });
     return "";
   }

@@ -89,7 +89,11 @@ export class Fleet {
 
   /** A service is probed only on its node. Otherwise the status would grow with the square of the nodes. */
   #edits(): CibEdit[] {
-    const put = (parent: typeof RESOURCES, content: ReturnType<typeof element>): CibEdit => ({ edit: "put", parent, element: content });
+    const put = (parent: typeof RESOURCES, content: ReturnType<typeof element>): CibEdit => ({
+      edit: "put",
+      parent,
+      element: content,
+    });
     const perNode = remoteNames(this.#remotes).flatMap((node) => {
       const rsc = serviceOn(node);
       const place = { id: `${rsc}-place`, rsc, node, score: "INFINITY", "resource-discovery": "exclusive" };
@@ -108,7 +112,12 @@ export function serviceOn(node: string): string {
 }
 
 function quietDials(random: Random, remotes: RemoteDials): Dials {
-  const { featureLevels: _older, planAsideMs: _aside, alerts: _alerts, ...dials } = withoutFaults(drawDials(random, MEMBERS));
+  const {
+    featureLevels: _older,
+    planAsideMs: _aside,
+    alerts: _alerts,
+    ...dials
+  } = withoutFaults(drawDials(random, MEMBERS));
   return {
     ...dials,
     remotes,

@@ -79,7 +79,12 @@ export class RemoteOperators {
     }
   }
 
-  #editsOf(action: Exclude<Action, "cleanup" | "fence">, cib: Element, name: string, member: string): readonly CibEdit[] {
+  #editsOf(
+    action: Exclude<Action, "cleanup" | "fence">,
+    cib: Element,
+    name: string,
+    member: string,
+  ): readonly CibEdit[] {
     const rsc = providerOf(name);
     const id = `cli-prefer-${rsc}`;
     switch (action) {

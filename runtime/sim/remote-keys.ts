@@ -1,0 +1,17 @@
+// A cluster treats a remote node without a key as one that was never set up. Simulated links need no key, so only its record exists.
+
+import { assert } from "../kernel/assert.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import { remoteKeyName, secretRecordEdit } from "../model/records/cluster-secrets.ts";
+
+const RECORD = { revision: "0".repeat(32), changedEpochMs: 0 };
+
+export function withRemoteKeys(cib: Element, nodes: readonly string[]): Element {
+  if (nodes.length === 0) return cib;
+
+  const edits = nodes.map((node) => secretRecordEdit(cib, remoteKeyName(node), RECORD));
+  const edited = applyEdits(cib, edits);
+  assert(edited.ok, "the records of remote nodes' keys do not fit the initial CIB");
+  return edited.cib;
+}
