@@ -48,6 +48,7 @@ export interface Counts {
   fences: number;
   standings: number;
   starts: number;
+  remoteCalls: number;
 }
 
 export class World implements Facts {
@@ -85,7 +86,7 @@ export class World implements Facts {
   readonly violations: Violation[] = [];
   /** A view has been primary: from then on something may have been acknowledged. */
   founded = false;
-  readonly counts: Counts = { views: 0, fences: 0, standings: 0, starts: 0 };
+  readonly counts: Counts = { views: 0, fences: 0, standings: 0, starts: 0, remoteCalls: 0 };
   /** Indexed by kind of observation, since each concerns only three or four of some twenty checkers. */
   readonly #checkers = new Map<Observation["seen"], Checker[]>();
   readonly #layer: Layer;
@@ -197,6 +198,7 @@ export class World implements Facts {
     } else if (observation.seen === "started") this.counts.starts += 1;
     else if (observation.seen === "power" && observation.power === "off") this.counts.fences += 1;
     else if (observation.seen === "access" && !observation.hasAccess) this.counts.fences += 1;
+    else if (observation.seen === "remote-call") this.counts.remoteCalls += 1;
     else if (observation.seen === "committed") this.#committed(observation.cib);
     const line = lineOf(observation);
     if (line !== undefined) this.trace.line(this.nowMs, line.who, line.text);
