@@ -13,6 +13,7 @@ import { type NodeApiDeps, nodeApi, statusOf } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { ReadinessService } from "./api/readiness/service.ts";
 import { startRemoteService } from "./api/remote/service.ts";
+import { AclGate } from "./api/acl/gate.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
@@ -322,6 +323,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     onError: (error, method) => logFailedRequest(log, method, error),
     redactEvent: async (event) => ({ ...event, text: (await redactor.textRedactor(host.cib))(event.text) }),
     access: await openAccess(config, log),
+    acls: new AclGate(host),
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),
   });

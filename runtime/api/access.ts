@@ -36,6 +36,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   checkup: "readOnly",
   accounts: "readOnly",
   "look-only": "readOnly",
+  "act-as": "readOnly",
   subscribe: "readOnly",
   "member-list": "readOnly",
   /** A joining node receives the cluster key. */
@@ -105,21 +106,23 @@ export interface Peer {
   /** Whose share of the connections it takes: the user for a read-only client, and otherwise the process, because all agents run as root. */
   readonly owner: number;
   readonly caller: Promise<Caller> | Caller;
+  readonly groupIds: readonly number[];
 }
 
 /** Identifies the caller. Undefined if the user has no role or cannot be identified. */
 export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
   const peer = peerCredentials(socket);
   // The socket's file mode has kept everyone else out.
-  if (peer === undefined) return isOwnerOnly(access) ? { pool: "operators", owner: 0, caller: OWNER } : undefined;
-  const { uid, pid } = peer;
+  if (peer === undefined)
+    return isOwnerOnly(access) ? { pool: "operators", owner: 0, caller: OWNER, groupIds: [] } : undefined;
+  const { uid, pid, groups: groupIds } = peer;
   const role = roleOf(peer, access);
   if (role === undefined) return undefined;
 
   const caller =
     uid === OWNER.uid ? OWNER : cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
-  if (role === "readOnly") return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller };
-  return { pool: markOf(pid) === undefined ? "operators" : "agents", owner: pid, caller };
+  if (role === "readOnly") return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller, groupIds };
+  return { pool: markOf(pid) === undefined ? "operators" : "agents", owner: pid, caller, groupIds };
 }
 
 /** The credentials of the connected process, if the system provides them. */

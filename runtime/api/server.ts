@@ -15,7 +15,6 @@ import {
   API,
   API_LIMITS,
   API_VERSION,
-  type ApiMethod,
   type ApiParams,
   type ApiResult,
   type Hello,
@@ -34,6 +33,9 @@ import {
   ROLES,
   socketGroups,
 } from "./access.ts";
+import type { AclGate } from "./acl/gate.ts";
+import type { Call, HandledMethod } from "./acl/limited.ts";
+import { AclSession } from "./acl/session.ts";
 import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder, type SlotLimits } from "./client-slots.ts";
@@ -41,12 +43,9 @@ import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
 import { noteConnection, takeTurn } from "./turns.ts";
 
-/** These concern the connection, so the server handles them itself. */
-type OwnMethod = "subscribe" | "look-only";
-
 /** Handlers throw SystoleError for expected failures. */
 export type ApiHandlers = {
-  readonly [Method in Exclude<ApiMethod, OwnMethod>]: (
+  readonly [Method in HandledMethod]: (
     params: ApiParams<Method>,
     caller: Caller & { readonly isLegacy?: boolean },
   ) => ApiResult<Method> | Promise<ApiResult<Method>>;
@@ -63,6 +62,8 @@ export interface ApiServerOptions {
   readonly onError: (error: unknown, method: string) => void;
   /** Groups that may use the socket besides its owner. Default: none. */
   readonly access?: Access;
+  /** Default: no ACLs are enforced. */
+  readonly acls?: AclGate;
   /** Called after each response. */
   readonly onCall?: (call: CallRecord) => void;
   /** Reports what keeps authorized groups from connecting. */
@@ -162,6 +163,7 @@ class Client implements EventListener, SlotHolder {
   readonly #slots: ClientSlots<Client>;
   readonly #throttle: ReadThrottle;
   readonly #level: ClientLevel;
+  readonly #acls: AclSession;
   readonly #receiving = concurrencyLimit(1);
   readonly #sending = concurrencyLimit(1);
   #onDrain: () => void = () => {};
@@ -181,11 +183,12 @@ class Client implements EventListener, SlotHolder {
   #redactEvent: ApiServerOptions["redactEvent"];
   #caller: Caller | Promise<Caller>;
 
-  constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, { pool, owner, caller }: Peer) {
-    this.owner = owner;
-    this.#pool = pool;
+  constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, peer: Peer) {
+    this.owner = peer.owner;
+    this.#pool = peer.pool;
     this.#socket = socket;
-    this.#caller = caller;
+    this.#caller = peer.caller;
+    this.#acls = new AclSession(options.acls, peer);
     this.#options = options;
     this.#slots = slots;
     this.#throttle = throttle;
@@ -279,8 +282,9 @@ class Client implements EventListener, SlotHolder {
 
   event(event: ClusterEvent): void {
     const push = (shown: ClusterEvent): void => this.#push({ push: "event", event: shown });
-    if (this.#redactEvent === undefined) push(event);
-    else this.#redactEvent(event).then(push, (error: unknown) => this.#options.onError(error, "subscribe"));
+    const show = (): unknown => (this.#redactEvent === undefined ? push(event) : this.#redactEvent(event).then(push));
+    const failed = (error: unknown): void => this.#options.onError(error, "subscribe");
+    this.#acls.ifVisible(event, show).catch(failed);
   }
 
   changed(): void {
@@ -417,16 +421,16 @@ class Client implements EventListener, SlotHolder {
     const start = (): unknown => {
       if (method === "subscribe") return this.#subscribe(validateParams(method, params), caller);
       if (method === "look-only") return this.#dropToReadOnly(validateParams(method, params), caller);
+      if (method === "act-as") return this.#acls.actAs(validateParams(method, params));
       return this.#handle(method, params, caller);
     };
     return caller.role === "change" ? start() : this.#throttle.run(method, () => (this.#ended ? undefined : start()));
   }
 
-  #handle<Method extends Exclude<ApiMethod, OwnMethod>>(method: Method, params: unknown, caller: Caller): unknown {
-    return this.#options.handlers[method](validateParams(method, params), {
-      ...caller,
-      isLegacy: this.#level.isLegacy,
-    });
+  #handle<Method extends HandledMethod>(method: Method, params: unknown, caller: Caller): unknown {
+    const call: Call = (name, checked) =>
+      this.#options.handlers[name](checked, { ...caller, isLegacy: this.#level.isLegacy });
+    return this.#acls.call(caller, method, validateParams(method, params), call);
   }
 
   #dropToReadOnly({ keepOutput }: ApiParams<"look-only">, caller: Caller): ApiResult<"look-only"> {
@@ -434,11 +438,11 @@ class Client implements EventListener, SlotHolder {
     return { accepted: true };
   }
 
-  async #subscribe({ recent }: ApiParams<"subscribe">, { role }: Caller): Promise<ApiResult<"subscribe">> {
+  async #subscribe({ recent }: ApiParams<"subscribe">, caller: Caller): Promise<ApiResult<"subscribe">> {
     this.#stopListening();
-    this.#redactEvent = role === "readOnly" ? this.#options.redactEvent : undefined;
+    this.#redactEvent = caller.role === "readOnly" ? this.#options.redactEvent : undefined;
     if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
-    const events = this.#options.events.recent(recent);
+    const events = await this.#acls.visible(caller, this.#options.events.recent(recent));
     return { events: await Promise.all(events.map((event) => this.#redactEvent?.(event) ?? event)) };
   }
 

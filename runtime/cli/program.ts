@@ -37,6 +37,7 @@ const COMMANDS: readonly Entry[] = [
   ["tag", async (io) => (await import("./commands/tag/command.ts")).tagCommand(io)],
   ["ticket", async (io) => (await import("./commands/ticket/command.ts")).ticketCommand(io)],
   ["alert", async (io) => (await import("./commands/alert/command.ts")).alertCommand(io)],
+  ["acl", async (io) => (await import("./commands/acl/command.ts")).aclCommand(io)],
   ["secret", async (io) => (await import("./commands/secret/command.ts")).secretCommand(io)],
   ["fence", async (io) => (await import("./commands/node/command.ts")).fenceCommand(io)],
   ["fence-device", async (io) => (await import("./commands/fence-device/command.ts")).deviceCommand(io)],

@@ -43,6 +43,7 @@ import { describeResources } from "./resources/show.ts";
 import * as update from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
 import { SIGNATURES } from "./signatures.ts";
+import * as acls from "./acls.ts";
 import * as tags from "./tags.ts";
 import * as tickets from "./tickets.ts";
 import { whatIf } from "./what-if/what-if.ts";
@@ -91,6 +92,7 @@ export async function connect({ socket, connection, who = thisUser() }: ConnectO
   checkArguments(cluster.fenceDevices, SIGNATURES.fenceDevices);
   checkArguments(cluster.constraints, SIGNATURES.constraints);
   checkArguments(cluster.tags, SIGNATURES.tags);
+  checkArguments(cluster.acls, SIGNATURES.acls);
   checkArguments(cluster.tickets, SIGNATURES.tickets);
   checkArguments(cluster.nodes, SIGNATURES.nodes);
   checkArguments(cluster.fencing, SIGNATURES.fencing);
@@ -163,6 +165,11 @@ function resourceOperations(session: Session) {
       list: tags.listTags.bind(null, session),
       add: tags.tagResources.bind(null, session),
       remove: tags.untagResources.bind(null, session),
+    },
+    acls: {
+      list: acls.listAcls.bind(null, session),
+      grant: acls.grantTag.bind(null, session),
+      revoke: acls.revokeRoles.bind(null, session),
     },
     tickets: {
       list: tickets.listTickets.bind(null, session),

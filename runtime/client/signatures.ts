@@ -97,6 +97,7 @@ export const SIGNATURES = {
   },
   constraints: { create: ["sentence, id", text, optional(text)], delete: ["idOrSentence", text] },
   tags: { add: ["tag, ids", text, texts], remove: ["tag, ids", text, optional(someTexts)] },
+  acls: { grant: ["user, tag", text, text], revoke: ["user, tag", text, optional(text)] },
   tickets: { change: ["name, action", text, Type.Enum(["grant", "revoke", "standby", "activate"])] },
   nodes: {
     standby: ["node", optional(text)],

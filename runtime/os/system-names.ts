@@ -11,7 +11,7 @@ export interface Group {
 }
 
 /** The entries, split at colons. Empty if nothing is found or the lookup times out. */
-async function lookUp(database: "group" | "passwd", names: readonly string[]): Promise<string[][]> {
+async function lookUp(database: "group" | "passwd" | "initgroups", names: readonly string[]): Promise<string[][]> {
   const run = (signal: AbortSignal) =>
     runCommand("getent", [database, ...names], { allowFailure: true }, { signal, childEnvironment: {} });
   const stdout = await withDeadline(LOOKUP_TIMEOUT_MS, run).then(
@@ -46,4 +46,20 @@ export async function findUser(name: string): Promise<User | undefined> {
 export async function findUserName(uid: number): Promise<string> {
   const [[name = ""] = []] = await lookUp("passwd", [`${uid}`]);
   return name === "" ? `uid ${uid}` : name;
+}
+
+/** Undefined for a gid without a name. */
+export async function findGroupNames(ids: readonly number[]): Promise<(string | undefined)[]> {
+  const found = ids.length === 0 ? [] : await lookUp("group", ids.map(String));
+  return ids.map((id) => found.find((entry) => entry[2] === `${id}`)?.[0]);
+}
+
+/** The groups that a user gets at a login. Undefined for an unknown name, and if the lookup fails. */
+export async function findGroupIds(name: string): Promise<number[] | undefined> {
+  const user = name.startsWith("-") ? undefined : await findUser(name);
+  if (user === undefined) return undefined;
+
+  const [[line = ""] = []] = await lookUp("initgroups", [name]);
+  if (!line.startsWith(name)) return undefined;
+  return [user.group.id, ...(line.slice(name.length).match(/\d+/g) ?? []).map(Number)];
 }

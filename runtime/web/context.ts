@@ -2,10 +2,11 @@
 
 import type { HttpBindings } from "@hono/node-server";
 import type { Viewer } from "./contract.ts";
+import type { Feed } from "./feed.ts";
 
-/** The server sets `viewer` before any of these routes runs. */
+/** The server sets these before any of the routes runs. `feed` is their only way to a node, and carries the ACLs of the viewer. */
 export interface ApiEnv {
-  Variables: { viewer: Viewer };
+  Variables: { viewer: Viewer; feed: Feed };
 }
 
 /** The browser's side of a request, which a reverse proxy hides. */

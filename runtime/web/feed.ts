@@ -1,21 +1,59 @@
 // The server's view of the cluster: broadcasts a node's state to every open page, and answers their queries.
-// The node is read once, however many pages there are, and not at all while there is none.
+// The node is read once for each holder of a token, however many pages there are, and not at all while there is none.
 
+import { type Cluster, connect } from "../client/mod.ts";
+import { given } from "../kernel/objects.ts";
+import { connectAs } from "./feed/node-connection.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { FeedMessage } from "./contract.ts";
 import type { DemoControls } from "./demo-routes.ts";
 import { Broadcast } from "./feed/broadcast.ts";
-import { Follower } from "./feed/follower.ts";
+import { Follower, type FollowerSink } from "./feed/follower.ts";
 import { QueryPool } from "./query-threads/pool.ts";
 
 /** The page's watchdog (runtime/console/data/watchdog.ts) expects this. */
 const PING_INTERVAL_MS = 1_000;
 
+interface FeedOptions {
+  readonly demo?: DemoControls | undefined;
+  /** Whose ACLs apply. Default: those of this process. */
+  readonly aclUser?: string | undefined;
+  readonly queries?: QueryPool;
+}
+
+/** One feed for each user, because ACLs may show each another cluster. They share the query threads. */
+export class Feeds {
+  readonly #sockets: readonly string[];
+  readonly #demo: DemoControls | undefined;
+  readonly #queries = new QueryPool();
+  readonly #all = new Map<string | undefined, Feed>();
+  #isClosed = false;
+
+  constructor(sockets: readonly string[], demo: DemoControls | undefined) {
+    this.#sockets = sockets;
+    this.#demo = demo;
+  }
+
+  /** @throws SystoleError `stopping` */
+  of(aclUser: string | undefined): Feed {
+    if (this.#isClosed) throw new SystoleError("stopping", "The console's server is stopping.");
+    const feed = this.#all.get(aclUser) ?? new Feed(this.#sockets, { demo: this.#demo, aclUser, queries: this.#queries });
+    this.#all.set(aclUser, feed);
+    return feed;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#all.values(), this.#queries].map((one) => one.close()));
+  }
+}
+
 export class Feed {
   readonly #sockets: readonly string[];
   readonly #demo: DemoControls | undefined;
   readonly #listeners = new Set<(json: string) => void>();
-  readonly #queries = new QueryPool();
+  readonly #aclUser: string | undefined;
+  readonly #queries: QueryPool;
   #socket: string;
   /** Counts the changes that the node has announced. */
   #revision = 0;
@@ -24,7 +62,9 @@ export class Feed {
   #isClosed = false;
 
   /** Follows one of the control sockets; of several, it prefers the coordinator's, then one with quorum. */
-  constructor(sockets: readonly string[], demo?: DemoControls) {
+  constructor(sockets: readonly string[], { demo, aclUser, queries = new QueryPool() }: FeedOptions = {}) {
+    this.#aclUser = aclUser;
+    this.#queries = queries;
     this.#sockets = sockets;
     this.#demo = demo;
     this.#socket = sockets[0] ?? "";
@@ -49,11 +89,17 @@ export class Feed {
     throw new SystoleError("not-running", "The console has no connection to a node.");
   }
 
+  /** Connects to the followed node, with the ACLs of this feed's user. The caller closes it. */
+  async connect(who?: string): Promise<Cluster> {
+    return await connect({ connection: await connectAs(this.socket(), this.#aclUser), ...given({ who }) });
+  }
+
   /** Runs the query in another thread. */
   async query(name: string, input: unknown, keepOutput = false): Promise<unknown> {
     // Without a subscription, the cluster may have changed at any time.
     if (this.#active?.broadcast.link === undefined) this.#revision += 1;
-    return await this.#queries.answer({ socket: this.socket(), name, input, keepOutput }, this.#revision);
+    const request = { socket: this.socket(), name, input, keepOutput, aclUser: this.#aclUser };
+    return await this.#queries.answer(request, this.#revision);
   }
 
   async close(): Promise<void> {
@@ -65,7 +111,7 @@ export class Feed {
 
   #activate() {
     const broadcast = new Broadcast((message) => this.#send(message));
-    const follower = new Follower(this.#sockets, this.#socket, {
+    const sink: FollowerSink = {
       changed: (event) => {
         this.#revision += 1;
         broadcast.changed(event);
@@ -76,7 +122,8 @@ export class Feed {
         broadcast.read(node, snapshot);
       },
       lost: (reason) => broadcast.lost(reason),
-    });
+    };
+    const follower = new Follower(this.#sockets, this.#socket, sink, this.#aclUser);
     const timer = setInterval(() => broadcast.ping(), PING_INTERVAL_MS);
     const stopListening = this.#demo?.listen((nodes) => this.#send({ type: "demo", nodes }));
     const stop = (): void => {

@@ -2,11 +2,9 @@
 
 import { Hono } from "hono";
 import * as Type from "typebox";
-import { connect } from "../client/mod.ts";
 import { readLogs } from "../client/resources/logs.ts";
 import { plainText } from "../model/one-line.ts";
 import type { ApiEnv } from "./context.ts";
-import type { Feed } from "./feed.ts";
 import { checkedInput } from "./input.ts";
 
 /** Of each instance on each node. */
@@ -19,10 +17,10 @@ const requestSchema = Type.Object(
 
 export type ServiceLogs = Awaited<ReturnType<typeof readLogs>>;
 
-export function logRoutes(feed: Pick<Feed, "socket">): Hono<ApiEnv> {
+export function logRoutes(): Hono<ApiEnv> {
   return new Hono<ApiEnv>().post("/resource-logs", async (c) => {
     const { resource } = checkedInput(requestSchema, await c.req.json());
-    const cluster = await connect({ socket: feed.socket() });
+    const cluster = await c.get("feed").connect();
     const { lines, notices } = await readLogs(cluster.connection, resource, { lines: LINES }).finally(cluster.close);
     const shown = lines.map((line) => ({ ...line, text: plainText(line.text) }));
     return Response.json({ lines: shown, notices } satisfies ServiceLogs);

@@ -3,7 +3,6 @@
 import { Hono } from "hono";
 import type { ApiEnv } from "./context.ts";
 import { eventStream } from "./feed/event-stream.ts";
-import type { Feed } from "./feed.ts";
 
 const STREAM_HEADERS = {
   "content-type": "text/event-stream",
@@ -13,14 +12,14 @@ const STREAM_HEADERS = {
   "x-accel-buffering": "no",
 };
 
-export function readRoutes(feed: Feed): Hono<ApiEnv> {
+export function readRoutes(): Hono<ApiEnv> {
   return new Hono<ApiEnv>()
     .get("/feed", (c) => {
-      const stream = eventStream((listener) => feed.subscribe(listener));
+      const stream = eventStream((listener) => c.get("feed").subscribe(listener));
       return c.body(stream, 200, STREAM_HEADERS);
     })
     .post("/query/:name", async (c) => {
       const keepOutput = c.get("viewer").role === "administrator";
-      return Response.json(await feed.query(c.req.param("name"), await c.req.json(), keepOutput));
+      return Response.json(await c.get("feed").query(c.req.param("name"), await c.req.json(), keepOutput));
     });
 }

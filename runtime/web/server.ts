@@ -20,7 +20,7 @@ import type { ApiEnv, ServerEnv } from "./context.ts";
 import type { Role, SessionInfo } from "./contract.ts";
 import { type DemoControls, demoRoutes } from "./demo-routes.ts";
 import { failureHandler } from "./failures.ts";
-import { Feed } from "./feed.ts";
+import { Feeds } from "./feed.ts";
 import { jsonBody } from "./json-body.ts";
 import { logRoutes } from "./log-routes.ts";
 import { pageRoutes } from "./page-routes.ts";
@@ -58,13 +58,13 @@ export interface WebServer {
 }
 
 /** The routes below /api. They run behind the guards, which admit a reader only to those of `readRoutes`. */
-function apiRoutes(feed: Feed, { demo }: WebOptions, closing: AbortSignal): Hono<ApiEnv> {
+function apiRoutes({ demo }: WebOptions, closing: AbortSignal): Hono<ApiEnv> {
   const api = new Hono<ApiEnv>();
   api.get("/session", (c) => c.json({ viewer: c.get("viewer"), demo: demo !== undefined } satisfies SessionInfo));
-  api.route("/", readRoutes(feed));
-  api.route("/", traceRoutes(feed));
-  api.route("/", logRoutes(feed));
-  api.route("/", actionRoutes(feed, closing));
+  api.route("/", readRoutes());
+  api.route("/", traceRoutes());
+  api.route("/", logRoutes());
+  api.route("/", actionRoutes(closing));
   if (demo !== undefined) api.route("/demo", demoRoutes(demo));
   return api;
 }
@@ -86,11 +86,11 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
   // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a node.
   const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
   const certificate = tls && new X509Certificate(tls.cert);
-  const feed = new Feed(options.sockets, options.demo);
+  const feeds = new Feeds(options.sockets, options.demo);
   const closing = new AbortController();
   app.use(securityHeaders, requireOwnHost(certificate, options));
   app.route("/", pageRoutes());
-  app.route("/api", guarded(apiRoutes(feed, options, closing.signal), sessions, tokens, server.markAuthenticated));
+  app.route("/api", guarded(apiRoutes(options, closing.signal), { sessions, tokens, feeds }, server.markAuthenticated));
   app.all("*", () => {
     throw new SystoleError("not-found", "The console has nothing at this address.");
   });
@@ -107,15 +107,14 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
     async close() {
       closing.abort();
       tokens.close();
-      await Promise.all([server.close(), feed.close()]);
+      await Promise.all([server.close(), feeds.close()]);
     },
   };
 }
 
 function guarded(
   api: Hono<ApiEnv>,
-  sessions: Sessions,
-  tokens: TokenStore,
+  { sessions, tokens, feeds }: { sessions: Sessions; tokens: TokenStore; feeds: Feeds },
   onAuthenticated: (socket: Socket) => void,
 ): Hono<ServerEnv> {
   return new Hono<ServerEnv>()
@@ -125,7 +124,7 @@ function guarded(
     })
     .use(requireOwnOrigin)
     .route("/", loginRoutes(sessions, tokens))
-    .use(requireSession(sessions, tokens, onAuthenticated), jsonBody(MAX_BODY_BYTES))
+    .use(requireSession(sessions, tokens, feeds, onAuthenticated), jsonBody(MAX_BODY_BYTES))
     .route("/", api);
 }
 

@@ -2,7 +2,6 @@
 
 import { Hono } from "hono";
 import * as Type from "typebox";
-import { connect } from "../client/mod.ts";
 import { given } from "../kernel/objects.ts";
 import { plainText } from "../model/one-line.ts";
 import { SANDBOXED_KINDS } from "../model/plugin-kinds.ts";
@@ -36,7 +35,7 @@ export interface TracePoll {
   readonly cursor: { readonly node: string; readonly last: number };
 }
 
-export function traceRoutes(feed: Feed): Hono<ApiEnv> {
+export function traceRoutes(): Hono<ApiEnv> {
   let polls = 0;
   return new Hono<ApiEnv>().post("/plugin-calls", async (c) => {
     const request = checkedInput(pollSchema, await c.req.json());
@@ -44,15 +43,15 @@ export function traceRoutes(feed: Feed): Hono<ApiEnv> {
       throw new SystoleError("too-many-requests", `${MAX_POLLS} traces are running already. Stop one of them.`);
     polls += 1;
     try {
-      return Response.json(await poll(feed.socket(), request));
+      return Response.json(await poll(c.get("feed"), request));
     } finally {
       polls -= 1;
     }
   });
 }
 
-async function poll(socket: string, { kind, name, cursor }: Type.Static<typeof pollSchema>): Promise<TracePoll> {
-  const { connection } = await connect({ socket });
+async function poll(feed: Feed, { kind, name, cursor }: Type.Static<typeof pollSchema>): Promise<TracePoll> {
+  const { connection } = await feed.connect();
   try {
     const { node } = connection.hello;
     // Each node numbers its own calls.

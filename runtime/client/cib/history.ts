@@ -7,7 +7,7 @@ import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import { withoutAgentNames } from "../../model/records/agent-values.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
-import { refused } from "../../os/errors.ts";
+import { hasCode, refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
@@ -34,7 +34,11 @@ export async function readDocumentOfVersion(connection: Connection, base: Base):
 
 /** The changes after a version, and the CIB before them. That is older than the version if agents' changes around it were folded. */
 async function readSince(connection: Connection, base: Base) {
-  const later = (await readHistory(connection)).filter(({ version }) => version.epoch > base.epoch);
+  // ACLs may withhold the history.
+  const history = await readHistory(connection).catch((error: unknown) =>
+    hasCode(error, "not-allowed") ? [] : Promise.reject(error),
+  );
+  const later = history.filter(({ version }) => version.epoch > base.epoch);
   // A change that was too large for the history hides the versions before it.
   const found = later[0] && (await readDocument(connection, later[0].number - 1).catch(() => undefined));
   const version = found && versionOf(found);

@@ -49,8 +49,9 @@ async function observe(connection: Connection, verdict: Verdict, goal: Goal): Pr
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     if (goal.kind !== "shut-down") {
-      if (error.code !== "connection-lost") throw error;
-      const committed = `The change is committed, but its result is unknown. Run "systole status" on another node.`;
+      if (error.code !== "connection-lost" && error.code !== "not-allowed") throw error;
+      const advice = error.code === "not-allowed" ? "" : ` Run "systole status" on another node.`;
+      const committed = `The change is committed, but its result is unknown.${advice}`;
       throw new SystoleError(error.code, error.message, { details: [committed] });
     }
     // A node that cannot even report its status must still be stoppable.

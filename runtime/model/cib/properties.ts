@@ -17,6 +17,7 @@ export type NoQuorumPolicy = "stop" | "freeze" | "ignore" | "demote" | "fence";
 export interface Properties {
   /** The effective pairs, under their configured names. */
   readonly values: ReadonlyMap<string, string>;
+  readonly aclsEnforced: boolean;
   readonly startupProbes: boolean;
   readonly fencingEnabled: boolean;
   /** The unfenced mode, in which fencing is never enabled. */
@@ -140,6 +141,7 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
   const healthStrategy = reader.choice("node-health-strategy", HEALTH_STRATEGIES, "none");
   return {
     values,
+    aclsEnforced: reader.flag("enable-acl", false),
     startupProbes: reader.flag("enable-startup-probes", true),
     fencingEnabled,
     unfenced,

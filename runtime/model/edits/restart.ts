@@ -12,6 +12,12 @@ import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
 /** Replaces the parameter digest, and never matches one. */
 export const RESTART_REQUESTED = "restart-asked";
 
+const MARK: Readonly<Record<string, string | null>> = {
+  "op-digest": RESTART_REQUESTED,
+  "op-restart-digest": null,
+  "op-secure-digest": null,
+};
+
 /** The meta attribute with the time of the last restart request. The scheduler ignores it. */
 const RESTARTED = "systole-restarted";
 
@@ -30,8 +36,7 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
       if (!ids.has(baseId(resource.attributes["id"] ?? "")) || !hasStarted(resource)) continue;
       const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
       for (const operation of resource.children.filter(isRecordOfStart)) {
-        const attributes = { "op-digest": RESTART_REQUESTED, "op-restart-digest": null, "op-secure-digest": null };
-        edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes });
+        edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes: MARK });
       }
     }
   }
@@ -45,6 +50,13 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
     refused: `"${id}" does not run${where}, so it cannot be restarted. "systole resource why ${id}" says why.`,
     code: "stopped",
   };
+}
+
+/** The resource, if the edit is a mark of `restartEdits` and nothing else. */
+export function restartedResource({ path, attributes }: Extract<CibEdit, { edit: "set" }>): string | undefined {
+  const [resource, operation] = path.slice(-2);
+  const isMark = Object.keys({ ...MARK, ...attributes }).every((name) => attributes[name] === MARK[name]);
+  return isMark && resource?.name === "lrm_resource" && operation?.name === "lrm_rsc_op" ? resource.id : undefined;
 }
 
 /** The times of the last restart requests for a resource and its members. Every request changes them. */

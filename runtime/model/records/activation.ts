@@ -60,6 +60,11 @@ const LATE_OPTIONS: readonly LateOption[] = [
     wasIgnored: (value) => parseBoolean(value) === false,
     effect: "monitors that are no longer configured keep running",
   },
+  {
+    names: ["enable-acl"],
+    wasIgnored: (value) => isTrue(value),
+    effect: "users and console tokens have only the access that the ACLs give them",
+  },
 ];
 
 const RECORD_NAMES = new Set(LATE_OPTIONS.flatMap(({ names }) => names.map((name) => `${ACTIVATION_PREFIX}${name}`)));

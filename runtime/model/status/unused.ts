@@ -55,9 +55,9 @@ function dormantProperties({ element }: Configuration): string[] {
 
 function ignoredAcls(configuration: Configuration): string[] {
   const hasAcls = (childNamed(configuration.element, "acls")?.children.length ?? 0) > 0;
-  if (!hasAcls && !isTrue(propertiesIn(configuration).values.get("enable-acl"))) return [];
+  if (!hasAcls || isTrue(propertiesIn(configuration).values.get("enable-acl"))) return [];
   return [
-    `ACLs are configured, but not enforced. Grant access by Unix group ("${commandLine("docs", "access")}"), and remove the ACLs and enable-acl.`,
+    `ACLs are configured, but not enforced. Enforce them with "${commandLine("property", "set", "enable-acl", "true")}", or remove them.`,
   ];
 }
 

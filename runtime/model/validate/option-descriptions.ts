@@ -34,7 +34,7 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   ),
   "dc-version": IGNORED,
   "election-timeout": IGNORED,
-  "enable-acl": IGNORED,
+  "enable-acl": option("Enforce the ACLs. Users without a role then have no access, except root.", "false"),
   "enable-startup-probes": option("Probe for running resources when a node joins.", "true"),
   "fence-reaction": option(
     "Reaction of a node that was fenced but still runs: stop its services, or panic (reboot).",

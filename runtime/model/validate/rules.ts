@@ -10,7 +10,8 @@ import { parseRange } from "../values/rule-dates.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkIneffective } from "./ineffective.ts";
-import type { Problems } from "./problem.ts";
+import { parseSelector } from "../xpath/parse.ts";
+import { type Problems, shownValue } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
@@ -26,6 +27,7 @@ export function checkRules(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "rule")) checkRule(found, problems);
   for (const found of foundNamed(survey, "expression", "date_expression")) checkExpression(found, problems);
   for (const found of foundNamed(survey, "date_spec")) checkCalendar(found, problems);
+  for (const found of foundNamed(survey, "acl_permission")) checkPermission(found, problems);
   checkOrderCycles(survey, problems);
   checkNodes(survey, problems);
   checkFencing(survey, problems);
@@ -34,6 +36,13 @@ export function checkRules(survey: Survey, problems: Problems): void {
 
 function has(found: Found, ...names: readonly string[]): boolean {
   return found.element.children.some((child) => names.includes(child.name));
+}
+
+function checkPermission({ element, place }: Found, problems: Problems): void {
+  const { xpath } = element.attributes;
+  if (xpath === undefined || parseSelector(xpath) !== undefined) return;
+  const text = `${shownValue("xpath", xpath)} is not in the part of XPath that ACLs can use. "systole docs acls" describes it.`;
+  problems.add("error", "invalid-value", place, text);
 }
 
 function checkCounts(survey: Survey, problems: Problems): void {

@@ -44,6 +44,6 @@ export function requireLocalAccess(env: Environment): void {
   if (user && !PRIVILEGED.includes(user) && user !== userName())
     throw new ToolError(
       "insufficientPrivileges",
-      `CIB_user is ${user}, but Systole cannot apply another user's restrictions. Run the command as ${user}, without CIB_user.`,
+      `CIB_user is ${user}, but a command always has the ACLs of the user who runs it. Run the command as ${user}, without CIB_user.`,
     );
 }

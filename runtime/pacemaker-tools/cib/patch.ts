@@ -12,7 +12,8 @@ import { filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { ToolError } from "../exit-codes.ts";
 import { callFailed } from "./failures.ts";
-import { matchesStep, parseSimplePath } from "./simple-path.ts";
+import { parseSimplePath } from "../../model/xpath/parse.ts";
+import { matchesStep } from "../../model/xpath/select.ts";
 import { elementOf, isComment, type Position, removeAt, updateAt } from "./tree.ts";
 
 const NO_VERSION = { admin_epoch: undefined, epoch: undefined, num_updates: undefined };

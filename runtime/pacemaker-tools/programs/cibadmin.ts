@@ -7,7 +7,7 @@ import { callFailed } from "../cib/failures.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
 import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
 import { findSection, formatMatches, INDENTED, scopePath, xpathSelector } from "../cib/selection.ts";
-import { parseSimplePath } from "../cib/simple-path.ts";
+import { parseSimplePath } from "../../model/xpath/parse.ts";
 import type { ToolContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";
 import type { Options } from "../options.ts";
@@ -52,7 +52,7 @@ export const tool = defineTool({
   options: OPTIONS,
   unsupported: {
     "--user -U --show-access -S":
-      'Systole does not enforce the ACLs of the CIB. It grants access by Unix group: see "systole docs access".',
+      'Run the command as that user. "systole acl list" shows the roles.',
     "--node -N --host -h": "All nodes have the same CIB. Run the command on the node that you mean.",
     "--md5-sum -5 --md5-sum-versioned -6": "Systole keeps no signature files. To compare two CIBs, use crm_diff.",
     "--no-bcast -b": "A change always applies to all nodes.",

@@ -46,10 +46,6 @@ const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 /** Elements that are parsed and planned with, but not implemented. */
 const UNSUPPORTED_ELEMENTS: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
   bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
-  acls: [
-    "warning",
-    'ACLs are not obeyed here. Put users into the group "systole" to let them read everything, or "systole-admin" to let them change everything (docs/access.md).',
-  ],
 };
 
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */

@@ -308,6 +308,14 @@ export const API = {
     params: Type.Object({ keepOutput: Type.Optional(Type.Boolean()) }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),
   },
+  /**
+   * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens access, and cannot be changed again.
+   * Since feature level 6.
+   */
+  "act-as": {
+    params: Type.Object({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }, closed),
+    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+  },
   /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
   subscribe: {
     params: Type.Object({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }, closed),

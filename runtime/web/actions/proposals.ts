@@ -3,7 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { Secrets } from "../../client/change/secrets.ts";
 import type { Progress } from "../../client/change/types.ts";
-import { type Cluster, connect } from "../../client/mod.ts";
+import type { Feed } from "../feed.ts";
+import type { Cluster } from "../../client/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
 import { applyAction } from "./apply.ts";
@@ -24,19 +25,17 @@ interface Proposal extends Previewed {
 }
 
 export class Proposals {
-  readonly #socket: () => string;
   readonly #closing: AbortSignal;
   readonly #all = new Map<string, Proposal>();
 
   /** `closing` ends the waits for results. */
-  constructor(socket: () => string, closing: AbortSignal) {
-    this.#socket = socket;
+  constructor(closing: AbortSignal) {
     this.#closing = closing;
   }
 
-  async preview(holder: string, request: PreviewRequest): Promise<PreviewResponse> {
+  async preview(holder: string, request: PreviewRequest, feed: Feed): Promise<PreviewResponse> {
     const secrets = new Secrets();
-    const previewed = await this.#connected(holder, (cluster) => previewAction(cluster, request, secrets)).catch(
+    const previewed = await this.#connected(feed, holder, (cluster) => previewAction(cluster, request, secrets)).catch(
       (error: unknown) => {
         if (!(error instanceof SystoleError)) throw error;
         throw new SystoleError(error.code, secrets.redact(error.message), {
@@ -52,7 +51,7 @@ export class Proposals {
   }
 
   /** Starts the action, unless an earlier call has. @throws SystoleError `not-confirmed` */
-  apply(holder: string, { id, reason, confirmation }: ApplyRequest): Outcome {
+  apply(holder: string, { id, reason, confirmation }: ApplyRequest, feed: Feed): Outcome {
     const proposal = this.#find(holder, id);
     if (proposal === undefined)
       return { state: "stale", code: "stale", text: "This preview has expired.", details: [] };
@@ -60,7 +59,7 @@ export class Proposals {
     if (confirmation !== wanted) throw refused("not-confirmed", `Nothing was done. To confirm, type ${wanted}.`);
     if (proposal.outcome === undefined) {
       proposal.outcome = { state: "running", text: "Applying.", details: [] };
-      void this.#run(proposal, reason);
+      void this.#run(proposal, reason, feed);
     }
     return this.outcome(holder, id);
   }
@@ -77,7 +76,7 @@ export class Proposals {
     return { ...outcome, text: secrets.redact(outcome.text), details: outcome.details.map(secrets.redact) };
   }
 
-  async #run(proposal: Proposal, reason: string | undefined): Promise<void> {
+  async #run(proposal: Proposal, reason: string | undefined, feed: Feed): Promise<void> {
     const { holder, action, approval } = proposal;
     const notices: string[] = [];
     const onProgress = ({ kind, text }: Progress): void => {
@@ -86,7 +85,7 @@ export class Proposals {
       proposal.outcome = { state: "running", text: isStatus ? text : (proposal.outcome?.text ?? ""), details: notices };
     };
     const options = { onProgress, signal: this.#closing, ...given({ reason }) };
-    const outcome = await this.#connected(holder, (cluster) => applyAction(cluster, action, approval, options)).catch(
+    const outcome = await this.#connected(feed, holder, (cluster) => applyAction(cluster, action, approval, options)).catch(
       (error: unknown): Outcome => ({ state: "refused", code: "not-running", text: errorText(error), details: [] }),
     );
     // A failure lists its incidents itself.
@@ -94,8 +93,8 @@ export class Proposals {
   }
 
   /** The history and the audit log name the holder beside the user of this process. */
-  async #connected<Result>(holder: string, work: (cluster: Cluster) => Promise<Result>): Promise<Result> {
-    const cluster = await connect({ socket: this.#socket(), who: `${holder} via the console` });
+  async #connected<Result>(feed: Feed, holder: string, work: (cluster: Cluster) => Promise<Result>): Promise<Result> {
+    const cluster = await feed.connect(`${holder} via the console`);
     return work(cluster).finally(cluster.close);
   }
 

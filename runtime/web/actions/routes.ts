@@ -2,22 +2,21 @@
 
 import { Hono } from "hono";
 import type { ApiEnv } from "../context.ts";
-import type { Feed } from "../feed.ts";
 import { checkedInput } from "../input.ts";
 import { ApplyRequestSchema, OutcomeRequestSchema, PreviewRequestSchema } from "./contract.ts";
 import { Proposals } from "./proposals.ts";
 
 /** `closing` aborts when the server closes. */
-export function actionRoutes(feed: Pick<Feed, "socket">, closing: AbortSignal): Hono<ApiEnv> {
-  const proposals = new Proposals(() => feed.socket(), closing);
+export function actionRoutes(closing: AbortSignal): Hono<ApiEnv> {
+  const proposals = new Proposals(closing);
   return new Hono<ApiEnv>()
     .post("/action/preview", async (c) => {
       const request = checkedInput(PreviewRequestSchema, await c.req.json());
-      return Response.json(await proposals.preview(c.get("viewer").name, request));
+      return Response.json(await proposals.preview(c.get("viewer").name, request, c.get("feed")));
     })
     .post("/action/apply", async (c) => {
       const request = checkedInput(ApplyRequestSchema, await c.req.json());
-      return Response.json(proposals.apply(c.get("viewer").name, request));
+      return Response.json(proposals.apply(c.get("viewer").name, request, c.get("feed")));
     })
     .post("/action/outcome", async (c) => {
       const { id } = checkedInput(OutcomeRequestSchema, await c.req.json());

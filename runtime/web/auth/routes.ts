@@ -8,6 +8,7 @@ import { deleteCookie, getCookie, setCookie } from "hono/cookie";
 import * as Type from "typebox";
 import { SystoleError } from "../../os/errors.ts";
 import type { ServerEnv } from "../context.ts";
+import type { Feeds } from "../feed.ts";
 import { checkedInput } from "../input.ts";
 import { jsonBody } from "../json-body.ts";
 import type { Session, Sessions } from "./sessions.ts";
@@ -50,6 +51,7 @@ export function loginRoutes(sessions: Sessions, tokens: TokenStore): Hono<Server
 export function requireSession(
   sessions: Sessions,
   tokens: TokenStore,
+  feeds: Feeds,
   onAuthenticated: (socket: Socket) => void,
 ): MiddlewareHandler<ServerEnv> {
   return async (c, next) => {
@@ -68,6 +70,7 @@ export function requireSession(
       sessions.authenticate(session.id);
     });
     c.set("viewer", session.viewer);
+    c.set("feed", feeds.of(tokens.aclUserOf(session.tokenId, session.viewer.name)));
     return next();
   };
 }

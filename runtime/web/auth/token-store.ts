@@ -19,6 +19,11 @@ export class TokenStore {
     this.#links.set(record.id, record);
   }
 
+  /** A token acts as its holder. A link is for whoever has started the server, and has the rights of the process. */
+  aclUserOf(id: string, holder: string): string | undefined {
+    return this.#links.has(id) ? undefined : holder;
+  }
+
   /** Call it before `find`. */
   async refresh(isForced = false): Promise<void> {
     await this.#cluster?.refresh(isForced);

@@ -28,11 +28,13 @@ export interface FollowerSink {
 export class Follower {
   readonly #sockets: readonly string[];
   readonly #sink: FollowerSink;
+  readonly #aclUser: string | undefined;
   #session: NodeSession | undefined;
   #isStopped = false;
 
   /** Begins with the socket `first`. */
-  constructor(sockets: readonly string[], first: string, sink: FollowerSink) {
+  constructor(sockets: readonly string[], first: string, sink: FollowerSink, aclUser: string | undefined) {
+    this.#aclUser = aclUser;
     this.#sockets = sockets;
     this.#sink = sink;
     void this.#run(first);
@@ -61,7 +63,7 @@ export class Follower {
 
   /** Resolves to the socket of a better node. */
   async #follow(socket: string): Promise<string> {
-    const cluster = await connectReadOnly(socket, SILENCE_TIMEOUT_MS);
+    const cluster = await connectReadOnly(socket, { timeoutMs: SILENCE_TIMEOUT_MS, aclUser: this.#aclUser });
     try {
       if (this.#isStopped) return socket;
       const others = this.#sockets.filter((other) => other !== socket);
@@ -181,7 +183,7 @@ function rankOf({ quorum, coordinator, localNode }: ClusterStatus): number {
 async function findBetter(sockets: readonly string[], rank: number): Promise<string | undefined> {
   if (rank === RANK.coordinator) return undefined;
   const candidates = sockets.map(async (socket) => {
-    const cluster = await connectReadOnly(socket, SILENCE_TIMEOUT_MS);
+    const cluster = await connectReadOnly(socket, { timeoutMs: SILENCE_TIMEOUT_MS });
     const status = await cluster.status().finally(cluster.close);
     return rankOf(status) > rank ? socket : Promise.reject();
   });

@@ -1,6 +1,8 @@
-// Opens read-only connections to a node, and notices when it stops responding.
+// Opens connections to a node on behalf of a viewer, and notices when it stops responding.
 
-import { connectApi } from "../../client/connection.ts";
+import { type Connection, connectApi } from "../../client/connection.ts";
+import { given } from "../../kernel/objects.ts";
+import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
 import { type Cluster, connect } from "../../client/mod.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { OUTPUT_FEATURE_LEVEL } from "../../protocol/peer/output.ts";
@@ -11,13 +13,32 @@ const SILENT_INTERVALS = 6;
 /** About the time after which its peers give up a node whose main thread hangs. A busy node responds much sooner. */
 export const SILENCE_TIMEOUT_MS = SILENT_INTERVALS * PROBE_INTERVAL_MS;
 
-/** The node redacts every response on this connection, and refuses changes. `keepOutput`: for an administrator, failures still quote a service's output. */
+interface ReadOptions {
+  readonly timeoutMs?: number;
+  /** For an administrator: failures still quote a service's output. */
+  readonly keepOutput?: boolean | undefined;
+  readonly aclUser?: string | undefined;
+}
+
+/** A connection to which the ACLs of `aclUser` apply; without one, those of this process. */
+export async function connectAs(socket: string, aclUser: string | undefined, timeoutMs?: number): Promise<Connection> {
+  const connection = await connectApi(socket, given({ timeoutMs }));
+  if (aclUser === undefined || (connection.hello.featureLevel ?? 1) < ACL_FEATURE_LEVEL) return connection;
+  try {
+    await connection.call("act-as", { user: aclUser }, { timeoutMs: QUERY_TIMEOUT_MS });
+    return connection;
+  } catch (error) {
+    connection.close();
+    throw error;
+  }
+}
+
+/** The node redacts every response on this connection, and refuses changes. */
 export async function connectReadOnly(
   socket: string,
-  timeoutMs = QUERY_TIMEOUT_MS,
-  keepOutput = false,
+  { timeoutMs = QUERY_TIMEOUT_MS, keepOutput, aclUser }: ReadOptions = {},
 ): Promise<Cluster> {
-  const connection = await connectApi(socket, { timeoutMs });
+  const connection = await connectAs(socket, aclUser, timeoutMs);
   try {
     const params = keepOutput && (connection.hello.featureLevel ?? 1) >= OUTPUT_FEATURE_LEVEL ? { keepOutput } : {};
     await connection.call("look-only", params, { timeoutMs: QUERY_TIMEOUT_MS });

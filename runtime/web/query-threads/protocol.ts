@@ -9,6 +9,7 @@ export interface QueryRequest {
   readonly input: unknown;
   /** Set for an administrator: failures quote the output of services. */
   readonly keepOutput?: boolean;
+  readonly aclUser?: string | undefined;
 }
 
 export interface ToQueryThread extends QueryRequest {

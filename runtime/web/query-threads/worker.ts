@@ -17,9 +17,9 @@ const port = parentPort;
 nameThread("web-query");
 setPriority(Math.min(getPriority() + NICE_INCREMENT, constants.priority.PRIORITY_LOW));
 
-async function answer({ id, socket, name, input, keepOutput }: ToQueryThread): Promise<FromQueryThread> {
+async function answer({ id, socket, name, input, keepOutput, aclUser }: ToQueryThread): Promise<FromQueryThread> {
   try {
-    const cluster = await connectReadOnly(socket, undefined, keepOutput);
+    const cluster = await connectReadOnly(socket, { keepOutput, aclUser });
     const result = await answerQuery(cluster, name, input).finally(cluster.close);
     return { id, json: JSON.stringify(result ?? null) };
   } catch (error) {

@@ -47,7 +47,7 @@ test("a node survives every method with extreme input from a reader, and stays a
   const reader = await connectApi(node.socketPath);
   t.after(() => reader.close());
   await reader.call("look-only", {});
-  for (const method of METHODS) {
+  for (const method of METHODS.filter((one) => one !== "act-as")) {
     const isAllowed = ROLES[method] === "readOnly";
     const samples = fc.sample(extremeValues(API[method].params), { seed: 28, numRuns: isAllowed ? runs(60) : 3 });
     const distinct = new Map(samples.map((params) => [JSON.stringify(params), params]));

@@ -144,6 +144,7 @@ class Generator {
       this.#ids.push([name, `${prefix}${this.#ids.length}`]);
       return this.#ids.at(-1)?.[1] ?? "";
     }
+    if (key === "xpath") return random.pick(["/cib", "//nvpair[@name='a b']", '//op[@name="start"]/@id | //tags']);
     if (name === "obj_ref") return random.pick([...this.#ids, ["", "none"]])[1] ?? "";
     const usual = USUAL[`${name} ${key}`];
     if (usual !== undefined && random.chance(0.8)) return random.pick(usual);

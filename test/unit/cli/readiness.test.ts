@@ -152,7 +152,7 @@ test("a setting without effect is a standing problem", () => {
     statusOfReport(snapshotOf(settledCluster({ ...WEB, ...setup })).report).problems.join();
   const nodes = `<node id="1" uname="n1">${pairs("utilization", "use", { cpu: 1 })}</node>`;
   assert.equal(problems({ nodes, properties: { "enable-acl": false, "placement-strategy": "balanced" } }), "");
-  assert.match(problems({ properties: { "enable-acl": true } }), /ACL/);
+  assert.equal(problems({ properties: { "enable-acl": true } }), "");
   assert.match(problems({ sections: '<acls><acl_role id="readers"/></acls>' }), /ACL/);
   assert.match(problems({ properties: { "node-action-limit": 2 } }), /node-action-limit/);
   assert.match(problems({ nodes }), /placement-strategy/);

@@ -42,6 +42,7 @@ const LATE: readonly (readonly [string, string, (properties: Properties) => bool
   ["stonith-action", "Off", ({ fencingAction }) => fencingAction === "off"],
   ["fencing-action", "poweroff", ({ fencingAction }) => fencingAction === "off"],
   ["placement-strategy", "Balanced", ({ placement }) => placement === "balanced"],
+  ["enable-acl", "true", ({ aclsEnforced }) => aclsEnforced],
   ["stop-removed-actions", "false", ({ cancelRemoved }) => !cancelRemoved],
 ];
 

@@ -3,7 +3,8 @@
 import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
-import { Machines } from "./machines.ts";
+import { AclGate } from "../../../runtime/api/acl/gate.ts";
+import { cibOf, Machines } from "./machines.ts";
 import { Running } from "./running.ts";
 import { calls, hosts, list, nodesWith, ON_N1, onN1, SCORED, type Scenarios, standby } from "./scenario.ts";
 
@@ -37,6 +38,16 @@ const PLACEMENT: Scenarios = {
     },
     unset: "none",
     values: { east: "n1" },
+  },
+  // test/process/acls.test.ts shows it on a real control socket.
+  "enable-acl": {
+    run: (properties) => {
+      const caller = { role: "change", uid: 54_001, user: "ann@n1" } as const;
+      const gate = new AclGate({ cib: cibOf({ properties }) });
+      return gate.appliesTo({ caller, groupIds: [], actsAs: undefined }) ? "limited" : "free";
+    },
+    unset: "free",
+    values: { true: "limited" },
   },
   "maintenance-mode": { run: started, unset: "n1", values: { true: "none" } },
   "node-health-base": { run: progressive, unset: "n2 n3", values: { "-INFINITY": "none" } },

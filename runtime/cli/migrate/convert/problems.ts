@@ -1,5 +1,8 @@
 // Judges what `cib verify` has found on this machine: what would not run or not fence blocks the migration.
 
+import { childrenNamed } from "../../../kernel/cib/element.ts";
+import { ruleOf } from "../../../model/acl/rules.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { REMOTE_AGENT } from "../../../model/cib/remote-nodes.ts";
@@ -34,7 +37,7 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
     const primitive = element === "primitive" ? primitives.get(id) : undefined;
     const agent = primitive?.config.attributes ?? {};
     const isAllowedNow = element === "alert" && text.includes(ALERT_DIRECTORIES.join(", "));
-    if (CONVERTED.has(code) || element === "acls" || agent["type"] === WATCHDOG || isAllowedNow) return [];
+    if (CONVERTED.has(code) || agent["type"] === WATCHDOG || isAllowedNow) return [];
 
     const named = id === "" ? text : `${id}: ${text}`;
     if (needsPacemaker(agent) !== undefined && needsPacemaker(agent, "corosync") === undefined)
@@ -55,9 +58,16 @@ function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {
   return agents.length === 0 ? [] : [note("pacemaker-agents", text)];
 }
 
-function aclFindings({ properties }: Draft): Finding[] {
+function aclFindings({ cib, properties }: Draft): Finding[] {
   if (!isTrue(properties.values.get("enable-acl"))) return [];
+
+  const permissions = childrenNamed(configSection(cib, "acls"), "acl_role").flatMap((role) =>
+    childrenNamed(role, "acl_permission").map(ruleOf),
+  );
+  const unusable = permissions
+    .filter(({ paths }) => paths === undefined)
+    .map(({ id }) => blocking("acls", `The XPath of the ACL permission "${id}" cannot be used. Rewrite it (docs/acls.md).`));
   const text =
-    'ACLs are in force, and Systole does not obey them. Put their users into the group "systole" or "systole-admin" (docs/access.md), and set enable-acl to false.';
-  return [blocking("acls", text)];
+    'ACLs stay in force. Their users need the group "systole-admin" in place of "haclient", or "systole" if they only read (docs/acls.md).';
+  return [...unusable, note("acls", text)];
 }

@@ -1,0 +1,33 @@
+// `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies it to no other.
+
+import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
+import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import { denial, type Limited } from "./limited.ts";
+
+/** Their reasons quote nothing of the CIB. */
+const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);
+
+export async function limitedChange(
+  { name, privileges, call }: Limited,
+  { change: { tolerates: _tolerates, ...change }, ...options }: ApiParams<"cib-change">,
+): Promise<ApiResult<"cib-change">> {
+  if (!privileges.rules.some(({ kind }) => kind === "write")) throw denial(name, privileges, "change anything");
+
+  const current = versionOf(privileges.cib);
+  const { base = current } = change;
+  if (!isSameConfiguration(base, current)) {
+    if (compareVersions(base, current) > 0)
+      return { outcome: "refused", code: "stale", reason: "This node does not have that version yet. Try again." };
+    // Only the coordinator knows whether this is the retry of a change that it has committed. Otherwise it answers "stale".
+    return await call("cib-change", { ...options, change: { ...change, edits: [] } });
+  }
+
+  const judgement = privileges.judge(change.edits);
+  if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
+
+  const outcome = await call("cib-change", { ...options, change: { ...change, base, edits: judgement.edits } });
+  if (outcome.outcome !== "refused" || privileges.readsAll || GENERAL_REFUSALS.has(outcome.code)) return outcome;
+  const reason = `The cluster does not accept this change (${outcome.code}). The reason may quote what ${name} cannot read. Ask an administrator.`;
+  return { ...outcome, reason };
+}

@@ -1,0 +1,115 @@
+// Enforces ACLs. Every request and every event passes here, after the groups of the socket have allowed it (access.ts).
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { Privileges } from "../../model/acl/privileges.ts";
+import { type AclUser, isExempt, rulesOf } from "../../model/acl/rules.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { findGroupIds, findGroupNames } from "../../os/system-names.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import type { ClusterEvent } from "../../services/messages.ts";
+import { type Caller, OWNER } from "../access.ts";
+import { type Call, type HandledMethod } from "./limited.ts";
+import { callLimited } from "./policy.ts";
+import { showsEvent } from "./views.ts";
+
+/** The user of the console's service. It checks the tokens, and acts as their holders. */
+const CONSOLE_USER = "systole-web";
+/** Groups rarely change, and a lookup starts a process. */
+const GROUP_CACHE_MS = 60_000;
+const MAX_CACHED_USERS = 1_000;
+
+/** Who is behind a connection. */
+export interface Identity {
+  readonly caller: Caller;
+  readonly groupIds: readonly number[];
+  /** Set by `act-as`. */
+  readonly actsAs: string | undefined;
+}
+
+type Groups = Omit<AclUser, "name">;
+
+export class AclGate {
+  readonly #host: { readonly cib: Element };
+  readonly #groups = new Map<string, { readonly groups: Promise<Groups>; readonly sinceMs: number }>();
+  readonly #privileges = new WeakMap<Element, Map<string, Privileges>>();
+
+  constructor(host: { readonly cib: Element }) {
+    this.#host = host;
+  }
+
+  /** If not, nothing else of this class is needed. */
+  appliesTo({ caller, actsAs }: Identity): boolean {
+    if (isPrivileged(caller) && (actsAs === undefined || isExempt(actsAs))) return false;
+    return propertiesOf(this.#host.cib, momentNow()).aclsEnforced;
+  }
+
+  /** @throws SystoleError `not-allowed` */
+  async call<Method extends HandledMethod>(
+    identity: Identity,
+    method: Method,
+    params: ApiParams<Method>,
+    call: Call,
+  ): Promise<ApiResult<Method>> {
+    const isTokenCheck = method === "web-tokens" && identity.actsAs === undefined;
+    if (isTokenCheck && nameOf(identity.caller) === CONSOLE_USER) return await call(method, params);
+
+    const user = await this.#userOf(identity);
+    if (user === undefined) return await call(method, params);
+    return await callLimited({ name: user.name, privileges: this.#privilegesOf(user), call }, method, params);
+  }
+
+  async shows(identity: Identity, event: ClusterEvent): Promise<boolean> {
+    const user = await this.#userOf(identity);
+    return user === undefined || showsEvent(this.#privilegesOf(user), event);
+  }
+
+  /** Undefined if the connection is exempt. Only a user who may do everything gets the rights of another. */
+  async #userOf({ caller, groupIds, actsAs }: Identity): Promise<AclUser | undefined> {
+    const name = nameOf(caller);
+    if (actsAs === undefined || !(isPrivileged(caller) || name === CONSOLE_USER)) {
+      const own = { name, ...(await this.#groupsOf(groupIds.join(), async () => groupIds)) };
+      if (actsAs === undefined || !this.#privilegesOf(own).writesAll) return own;
+    }
+    if (isExempt(actsAs)) return undefined;
+    return { name: actsAs, ...(await this.#groupsOf(`of ${actsAs}`, () => findGroupIds(actsAs))) };
+  }
+
+  async #groupsOf(key: string, findIds: () => Promise<readonly number[] | undefined>): Promise<Groups> {
+    if (childNamed(configSection(this.#host.cib, "acls"), "acl_group") === undefined)
+      return { groups: [], hasUnknownGroups: true };
+
+    const known = this.#groups.get(key);
+    if (known !== undefined && performance.now() - known.sinceMs < GROUP_CACHE_MS) return await known.groups;
+    if (this.#groups.size >= MAX_CACHED_USERS) this.#groups.clear();
+
+    const groups = findIds().then(async (ids): Promise<Groups> => {
+      const names = await findGroupNames(ids ?? []);
+      const found = names.filter((one) => one !== undefined);
+      return { groups: found, hasUnknownGroups: ids === undefined || found.length < names.length };
+    });
+    this.#groups.set(key, { groups, sinceMs: performance.now() });
+    return await groups;
+  }
+
+  #privilegesOf(user: AclUser): Privileges {
+    const { cib } = this.#host;
+    const byUser = this.#privileges.get(cib) ?? new Map<string, Privileges>();
+    this.#privileges.set(cib, byUser);
+
+    const key = JSON.stringify(user);
+    // Without its name, the denials for a user cannot be found.
+    const privileges = byUser.get(key) ?? new Privileges(cib, /^uid \d+$/.test(user.name) ? [] : rulesOf(cib, user));
+    byUser.set(key, privileges);
+    return privileges;
+  }
+}
+
+function nameOf({ user }: Caller): string {
+  return user.slice(0, user.lastIndexOf("@"));
+}
+
+function isPrivileged(caller: Caller): boolean {
+  return caller.uid === 0 || caller.uid === OWNER.uid || isExempt(nameOf(caller));
+}

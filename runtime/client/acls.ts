@@ -1,0 +1,22 @@
+// Lists the users of the ACLs, and lets them operate the resources of a tag.
+
+import { type AclEntry, aclEntries, grantEdits, revokeEdits } from "../model/acl/tag-role.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { momentNow } from "../os/time-zone.ts";
+import { Change } from "./change/change.ts";
+import type { Connection } from "./connection.ts";
+import { queryCib, type Session } from "./session.ts";
+
+export async function listAcls(connection: Connection): Promise<{ isEnforced: boolean; entries: AclEntry[] }> {
+  const { cib } = await queryCib(connection);
+  return { isEnforced: propertiesOf(cib, momentNow()).aclsEnforced, entries: aclEntries(cib) };
+}
+
+export function grantTag(session: Session, user: string, tag: string): Change {
+  return new Change(session, { edit: (cib) => grantEdits(cib, user, tag) });
+}
+
+/** Without a tag, revokes all roles of the user. */
+export function revokeRoles(session: Session, user: string, tag?: string): Change {
+  return new Change(session, { edit: (cib) => revokeEdits(cib, user, tag) });
+}

@@ -1,0 +1,47 @@
+// Carries a change from a user's view over to the whole CIB, so that what the user could not see is neither deleted nor overwritten.
+
+import { type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
+import type { Rights } from "./rights.ts";
+import { siblingKeys } from "./writes.ts";
+
+/**
+ * `wanted` is a changed copy of `rights.view()`. Returns it with the hidden parts in their places.
+ * Undefined if it writes to a hidden element, even the same values: otherwise a user could test guesses.
+ */
+export function withHiddenParts(rights: Rights, wanted: Element): Element | undefined {
+  const view = rights.view();
+  if (view === undefined) return undefined;
+  if (sameElement(view, wanted)) return rights.element;
+  if (rights.access === "deny" && !sameAttributes(view, wanted)) return undefined;
+
+  const { shown, hiddenAfter } = splitChildren(rights, new Set(siblingKeys(wanted.children)));
+  const hiddenKeys = new Set(siblingKeys([...hiddenAfter.values()].flat()));
+  const children = [...(hiddenAfter.get(undefined) ?? [])];
+  for (const [at, key] of siblingKeys(wanted.children).entries()) {
+    const [present, child] = [shown.get(key), wanted.children[at]];
+    if (child === undefined || (present === undefined && hiddenKeys.has(key))) return undefined;
+    const whole = present === undefined ? child : withHiddenParts(present, child);
+    if (whole === undefined) return undefined;
+    children.push(whole, ...(hiddenAfter.get(key) ?? []));
+  }
+
+  const { attributes } = rights.access === "deny" ? rights.element : wanted;
+  return { name: wanted.name, attributes, children };
+}
+
+/** The visible children by key, and the hidden ones by the key of the nearest earlier sibling that is `kept`. */
+function splitChildren({ children }: Rights, kept: ReadonlySet<string>) {
+  const visible = children.filter((child) => child.view() !== undefined);
+  const keys = siblingKeys(visible.map(({ element }) => element));
+  const shown = new Map<string, Rights>();
+  const hiddenAfter = new Map<string | undefined, Element[]>();
+
+  let anchor: string | undefined;
+  for (const child of children) {
+    const key = child === visible[shown.size] ? keys[shown.size] : undefined;
+    if (key !== undefined) shown.set(key, child);
+    else if (!hiddenAfter.get(anchor)?.push(child.element)) hiddenAfter.set(anchor, [child.element]);
+    if (key !== undefined && kept.has(key)) anchor = key;
+  }
+  return { shown, hiddenAfter };
+}

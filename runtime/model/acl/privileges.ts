@@ -1,0 +1,160 @@
+// What a user's rules mean for one CIB: for edits, and for the requests and views that Pacemaker's ACLs do not describe.
+
+import { applyEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
+import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { elementAt, formatPath } from "../../kernel/cib/version.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { baseId } from "../cib/resources.ts";
+import { metaTarget } from "../edits/meta.ts";
+import { readOption, setOption } from "../edits/options.ts";
+import { resourcePlaces } from "../edits/plan.ts";
+import { restartedResource } from "../edits/restart.ts";
+import { GRAMMAR } from "../validate/grammar.ts";
+import { withHiddenParts } from "./hidden.ts";
+import { type Rights, rightsIn } from "./rights.ts";
+import type { Rule } from "./rules.ts";
+import { deniedWrite } from "./writes.ts";
+
+/** The elements of the configuration that also occur in the status. */
+const ALSO_IN_STATUS: readonly string[] = ["instance_attributes", "nvpair"];
+/** The elements whose ids occur in the texts of events. */
+const NAMED_IN_TEXTS = /^(primitive|group|clone|master|bundle|template|tag|alert|lrm_resource|rsc_\w+)$/;
+
+/** `denied` completes "USER may not …". */
+export type Judgement = { readonly edits: readonly CibEdit[] } | { readonly denied: string };
+
+export class Privileges {
+  readonly cib: Element;
+  readonly rules: readonly Rule[];
+  readonly #rights: Rights;
+  #hiddenIds: ReadonlySet<string> | undefined;
+
+  constructor(cib: Element, rules: readonly Rule[]) {
+    this.cib = cib;
+    this.rules = rules;
+    this.#rights = rightsIn(cib, rules);
+  }
+
+  get readsSomething(): boolean {
+    return this.#rights.view() !== undefined;
+  }
+
+  /** A denial that matches nothing now may match in the history, so none is allowed. */
+  get readsAll(): boolean {
+    return this.#rights.access !== "deny" && this.rules.every(({ kind }) => kind !== "deny");
+  }
+
+  get writesAll(): boolean {
+    return this.readsAll && this.#rights.isAllWritable;
+  }
+
+  /** The attributes of <cib> and of all nodes, without which no status can be derived. */
+  get readsMembership(): boolean {
+    const lists = [this.#rights.child("configuration")?.child("nodes"), this.#rights.child("status")];
+    const nodes = lists.flatMap((list) => (list === undefined ? [] : [list, ...list.children]));
+    const needed = nodes.filter(({ element: { name } }) => name !== "tickets");
+    return [this.#rights, ...needed].every(({ access }) => access !== "deny");
+  }
+
+  /** The status changes at any time, and no request can be tied to its version. So the rules must allow all of it, whatever it holds. */
+  get writesStatus(): boolean {
+    const isOutside = ({ paths }: Rule): boolean =>
+      paths?.every(
+        (steps) =>
+          (steps.length === 1 && steps[0]?.name === "cib") ||
+          steps.some(({ name }) => Object.hasOwn(GRAMMAR, name) && !ALSO_IN_STATUS.includes(name)),
+      ) === true;
+    const isGranted = this.#rights.child("status")?.access === "write";
+    return isGranted && this.rules.every((rule) => rule.kind === "write" || isOutside(rule));
+  }
+
+  /** The readable part of this CIB, or of another version of it. */
+  view(cib = this.cib): Element {
+    return (cib === this.cib ? this.#rights : rightsIn(cib, this.rules)).view() ?? element("cib");
+  }
+
+  /** Whether the user can read the resource and its history. */
+  sees(resource: string): boolean {
+    return this.#resource(resource) !== undefined && !this.mentionsHidden(baseId(resource));
+  }
+
+  /** Whether the user may start and stop the resource. */
+  operates(resource: string): boolean {
+    const place = resourcePlaces(this.cib).get(baseId(resource));
+    if (place === undefined || !this.sees(resource)) return false;
+
+    const target = metaTarget(place);
+    const role = readOption(target, "target-role") === "Stopped" ? "Started" : "Stopped";
+    const edited = applyEdits(this.cib, setOption(this.cib, target, "target-role", role));
+    return edited.ok && deniedWrite(this.cib, edited.cib, this.rules) === undefined;
+  }
+
+  /** Whether the user may change all of the resource's definition. */
+  defines(resource: string): boolean {
+    return this.#resource(resource)?.isAllWritable === true;
+  }
+
+  mentionsHidden(text: string): boolean {
+    this.#hiddenIds ??= new Set(hiddenIds(this.#rights));
+    const hidden = this.#hiddenIds;
+    // An operation key is the id followed by `_monitor_0`, and a sentence may end after an id.
+    const isHidden = (word: string): boolean =>
+      hidden.has(word) || [...word.matchAll(/[_.]/g)].some(({ index }) => hidden.has(word.slice(0, index)));
+    return text.split(/[^\p{L}\p{N}_.-]+/u).some(isHidden);
+  }
+
+  /** The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules allow it. */
+  judge(edits: readonly CibEdit[]): Judgement {
+    const [ofStatus, others] = [edits.filter(isStatusEdit), edits.filter((edit) => !isStatusEdit(edit))];
+    if (ofStatus.length > 0 && !this.writesStatus && !this.#areOwnRestarts(ofStatus))
+      return { denied: "change the status section" };
+
+    const whole = this.#forWholeCib(others);
+    if ("denied" in whole) return whole;
+    const edited = applyEdits(this.cib, whole.edits);
+    if (!edited.ok) return { denied: "make this change, which does not fit the configuration" };
+
+    const denial = deniedWrite(this.cib, edited.cib, this.rules);
+    if (denial !== undefined) return { denied: `${denial.action} ${formatPath(denial.path)}` };
+    return { edits: [...whole.edits, ...ofStatus] };
+  }
+
+  #forWholeCib(edits: readonly CibEdit[]): Judgement {
+    if (edits.length === 0 || this.#rights.isAllReadable) return { edits };
+
+    const wanted = applyEdits(this.view(), edits);
+    const whole = wanted.ok ? withHiddenParts(this.#rights, wanted.cib) : undefined;
+    const configuration = childNamed(whole, "configuration");
+    if (whole === undefined || configuration === undefined) return { denied: "change what it cannot read" };
+
+    const direct = applyEdits(this.cib, edits);
+    if (direct.ok && sameElement(direct.cib, whole)) return { edits };
+    const ofRoot = edits.filter((edit) => edit.edit === "set" && edit.path.length === 0);
+    return { edits: [...ofRoot, { edit: "replace-configuration", element: configuration }] };
+  }
+
+  /** A restart is a mark in the status, and does no more than a stop and a start. */
+  #areOwnRestarts(edits: readonly CibEdit[]): boolean {
+    const resources = edits.map((edit) =>
+      edit.edit === "set" && elementAt(this.cib, edit.path) !== undefined ? restartedResource(edit) : undefined,
+    );
+    return [...new Set(resources)].every((resource) => resource !== undefined && this.operates(resource));
+  }
+
+  /** Undefined unless it is readable. */
+  #resource(id: string): Rights | undefined {
+    const path = resourcePlaces(this.cib).get(baseId(id))?.path;
+    const found = path?.reduce<Rights | undefined>((parent, step) => parent?.child(step.name, step.id), this.#rights);
+    return found?.access === "deny" ? undefined : found;
+  }
+}
+
+/** The id of a denied element is visible if it encloses something readable. */
+function hiddenIds(rights: Rights): string[] {
+  if (rights.isUniform && rights.access !== "deny") return [];
+
+  const { name, attributes } = rights.element;
+  const isHidden = NAMED_IN_TEXTS.test(name) && rights.view() === undefined;
+  const own = isHidden && attributes["id"] !== undefined ? [baseId(attributes["id"])] : [];
+  return [...own, ...rights.children.flatMap(hiddenIds)];
+}

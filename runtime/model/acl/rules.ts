@@ -1,0 +1,83 @@
+// Reads the <acls> section: the permissions that apply to a user.
+// Source: Pacemaker Explained, "Access Control Lists".
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configSection } from "../cib/sections.ts";
+import { type Condition, parseSelector, type Step } from "../xpath/parse.ts";
+
+/** First feature level that enforces ACLs. */
+export const ACL_FEATURE_LEVEL = 6;
+
+export type Permission = "read" | "write" | "deny";
+
+export interface Rule {
+  readonly id: string;
+  readonly kind: Permission;
+  /** The alternatives. Undefined if the permission cannot be evaluated. */
+  readonly paths: readonly (readonly Step[])[] | undefined;
+}
+
+export interface AclUser {
+  readonly name: string;
+  readonly groups: readonly string[];
+  /** The user may be in further groups, whose names could not be found. */
+  readonly hasUnknownGroups?: boolean;
+}
+
+/** As in Pacemaker. */
+const EXEMPT_USERS: readonly string[] = ["root", "hacluster"];
+
+export function isExempt(name: string): boolean {
+  return EXEMPT_USERS.includes(name);
+}
+
+/** The user or group that an <acl_target> or <acl_group> is for. */
+export function subjectOf({ attributes }: Element): string {
+  return attributes["name"] ?? attributes["id"] ?? "";
+}
+
+export function roleIdsOf(subject: Element): string[] {
+  return childrenNamed(subject, "role").map(({ attributes }) => attributes["id"] ?? "");
+}
+
+export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUser): Rule[] {
+  const acls = configSection(cib, "acls");
+  const rulesOfAll = (subjects: readonly Element[]): Rule[] =>
+    [...new Set(subjects.flatMap(roleIdsOf))].flatMap((id) =>
+      childrenNamed(childNamed(acls, "acl_role", id), "acl_permission").map(ruleOf),
+    );
+
+  const allGroups = childrenNamed(acls, "acl_group");
+  const own = rulesOfAll([
+    ...childrenNamed(acls, "acl_target").filter((target) => subjectOf(target) === name),
+    ...allGroups.filter((group) => groups.includes(subjectOf(group))),
+  ]);
+  // A directory server that is down must not lift the denials of a group.
+  const possible = hasUnknownGroups ? rulesOfAll(allGroups).filter(({ kind }) => kind === "deny") : [];
+  return [...own, ...possible];
+}
+
+const parsed = new WeakMap<Element, Rule>();
+
+export function ruleOf(permission: Element): Rule {
+  const { id = "", kind } = permission.attributes;
+  const rule: Rule = parsed.get(permission) ?? {
+    id,
+    kind: kind === "read" || kind === "write" ? kind : "deny",
+    paths: pathsOf(permission),
+  };
+  parsed.set(permission, rule);
+  return rule;
+}
+
+/** `attribute` selects the elements that have it. It does not limit the permission to that attribute. */
+function pathsOf({ attributes }: Element): Step[][] | undefined {
+  const { xpath, reference, "object-type": name, attribute } = attributes;
+  if (xpath !== undefined) return parseSelector(xpath);
+  if (reference === undefined && name === undefined) return undefined;
+
+  const conditions: Condition[] = [];
+  if (reference !== undefined) conditions.push({ test: "=", operand: { attribute: "id" }, literal: reference });
+  if (attribute !== undefined) conditions.push({ test: "exists", attribute });
+  return [[{ atAnyDepth: true, name: name ?? "*", conditions }]];
+}

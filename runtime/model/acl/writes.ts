@@ -1,0 +1,72 @@
+// Judges the difference between two CIBs by a user's rules.
+
+import { type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
+import { stepOf } from "../../kernel/cib/version.ts";
+import type { CibPath } from "../../kernel/messages.ts";
+import { type Rights, rightsIn } from "./rights.ts";
+import type { Rule } from "./rules.ts";
+
+export interface Denial {
+  readonly action: "create" | "modify" | "delete" | "reorder";
+  /** The user can read this element or has sent it, so a message may name it. */
+  readonly path: CibPath;
+}
+
+/** The first part of a change that the rules do not allow. */
+export function deniedWrite(before: Element, after: Element, rules: readonly Rule[]): Denial | undefined {
+  return deniedBetween(rightsIn(before, rules), rightsIn(after, rules), []);
+}
+
+/** Identifies siblings across two versions of their parent. Those without an id count by their order. */
+export function siblingKeys(siblings: readonly Element[]): string[] {
+  const counts = new Map<string, number>();
+  return siblings.map(({ name, attributes: { id } }) => {
+    const key = id === undefined ? name : `${name} ${id}`;
+    const count = counts.get(key) ?? 0;
+    counts.set(key, count + 1);
+    return `${count} ${key}`;
+  });
+}
+
+function byKey({ element, children }: Rights): Map<string, Rights> {
+  const keys = siblingKeys(element.children);
+  return new Map(children.map((child, at) => [keys[at] ?? "", child]));
+}
+
+function deniedBetween(before: Rights, after: Rights, path: CibPath): Denial | undefined {
+  if (sameElement(before.element, after.element)) return undefined;
+  // Also afterwards: otherwise the right to set one option would allow renaming it to any other.
+  const isWritable = before.access === "write" && after.access === "write";
+  if (!isWritable && !sameAttributes(before.element, after.element)) return { action: "modify", path };
+
+  const [old, fresh] = [byKey(before), byKey(after)];
+  for (const [key, child] of old)
+    if (!fresh.has(key) && !child.isAllWritable) return { action: "delete", path: [...path, stepOf(child.element)] };
+
+  for (const [key, child] of fresh) {
+    const [earlier, childPath] = [old.get(key), [...path, stepOf(child.element)]];
+    const denial = earlier === undefined ? deniedCreation(child, childPath) : deniedBetween(earlier, child, childPath);
+    if (denial !== undefined) return denial;
+  }
+
+  // Order has meaning, as in a group. Only the children that the user may write can move.
+  const isFixed = (key: string): boolean => fresh.has(key) && old.has(key) && old.get(key)?.access !== "write";
+  const order = [...fresh.keys()].filter(isFixed);
+  return [...old.keys()].filter(isFixed).every((key, at) => key === order[at]) ? undefined : { action: "reorder", path };
+}
+
+function deniedCreation(created: Rights, path: CibPath): Denial | undefined {
+  if (created.access !== "write" && !isScaffolding(created.element, path)) return { action: "create", path };
+
+  for (const child of created.children) {
+    const denial = deniedCreation(child, [...path, stepOf(child.element)]);
+    if (denial !== undefined) return denial;
+  }
+  return undefined;
+}
+
+/** It only encloses other new elements, so it needs no permission of its own. Within <acls>, an id alone grants rights. */
+function isScaffolding({ attributes, children }: Element, path: CibPath): boolean {
+  const hasOnlyId = Object.keys(attributes).every((name) => name === "id");
+  return hasOnlyId && children.length > 0 && !path.some(({ name }) => name === "acls");
+}
