@@ -13,8 +13,9 @@ import { updateEdits } from "../model/edits/update.ts";
 import { sharedRecord } from "../model/records/shared-record.ts";
 import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
+import { transientAttribute } from "../services/attributes/edits.ts";
 import type { NodeMachine } from "../services/node.ts";
-import { AWAITED, ownerOf, remoteState } from "../services/remote/node-state.ts";
+import { ownerOf } from "../services/remote/node-state.ts";
 import type { Promoted } from "../services/switchovers.ts";
 import { ClusterHarness } from "./harness.ts";
 import type { SimulatedHost } from "./host.ts";
@@ -294,7 +295,8 @@ class SimulatedCluster implements TestCluster {
     if (cib === undefined) return false;
 
     const answers = life?.runningSinceMs !== undefined && !this.#partitions.has(name);
-    return answers ? AWAITED in (remoteState(cib, name)?.attributes ?? {}) : ownerOf(cib, name) !== undefined;
+    const isOwned = ownerOf(cib, name) !== undefined;
+    return answers ? !isOwned && transientAttribute(cib, name, "shutdown") !== undefined : isOwned;
   }
 
   /** Describes a service that has died without its monitor reporting it yet. */

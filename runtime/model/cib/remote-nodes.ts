@@ -51,7 +51,11 @@ export function isConnected(cib: Element, name: string): boolean {
 
 /** The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute. */
 export function memberEntries(cib: Element): Element[] {
-  return configuredNodes(cib).filter(({ attributes: { type } }) => type !== "remote" && type !== "ping");
+  return configuredNodes(cib).filter(isMemberEntry);
+}
+
+export function isMemberEntry({ attributes: { type } }: Element): boolean {
+  return type !== "remote" && type !== "ping";
 }
 
 const suspects = new WeakMap<Element, boolean>();
