@@ -6,14 +6,16 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
+import { AclGate } from "./api/acl/gate.ts";
 import { watchForBooth } from "./api/booth-access.ts";
 import { Invitations } from "./api/invitations.ts";
+import { RemoteInvitations } from "./api/joining/remote-invitations.ts";
+import { JoinServer } from "./api/joining/server.ts";
 import { serveMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi, statusOf } from "./api/node-api.ts";
 import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { ReadinessService } from "./api/readiness/service.ts";
 import { startRemoteService } from "./api/remote/service.ts";
-import { AclGate } from "./api/acl/gate.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
@@ -52,6 +54,7 @@ import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import { type PreflightDeps, Preflights } from "./node/preflights.ts";
 import { refreshPrimaryReports } from "./node/primary-reports.ts";
+import type { RemoteKeys } from "./node/remote/keys.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type Store, type StoreInitial } from "./node/store/store.ts";
@@ -302,7 +305,9 @@ function warnOfForeignManagers(machine: NodeMachine, log: Log): () => void {
   );
 }
 
-interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "formation" | "readiness"> {
+interface ServerDeps
+  extends Omit<NodeApiDeps, "invitations" | "remoteInvitations" | "placements" | "formation" | "readiness"> {
+  readonly remoteKeys: RemoteKeys;
   readonly log: Log;
   readonly audit: Audit | undefined;
 }
@@ -310,11 +315,13 @@ interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements" | "f
 /** Opens the control socket, the join server and the metrics server. Returns a function that closes them. */
 async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, redactor, log, audit } = deps;
-  const invitations = new Invitations(deps);
+  const joinServer = new JoinServer(deps);
+  const invitations = new Invitations({ ...deps, joinServer });
+  const remoteInvitations = new RemoteInvitations({ ...deps, joinServer });
   const placements = new PlacementExplainer((text) => log.write("warn", text, { code: "planner" }));
   const formation = new ViewFormation(host, realTimers);
   const readiness = new ReadinessService({ ...deps, report: async () => statusOf(deps, await deps.network.report()) });
-  const handlers = nodeApi({ ...deps, readiness, placements, invitations, formation });
+  const handlers = nodeApi({ ...deps, readiness, placements, invitations, remoteInvitations, formation });
   const api = await openApiServer({
     path: config.socket,
     hello,
@@ -334,6 +341,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   return async () => {
     stopWatching();
     invitations.close();
+    remoteInvitations.close();
     placements.close();
     readiness.close();
     stopListening();
@@ -438,7 +446,7 @@ async function assemble(
   const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
-  closers.push(remotes.close, await openServers({ ...served, replica: clusterSecrets.replica }, hello));
+  closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
   host.start();

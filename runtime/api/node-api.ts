@@ -57,6 +57,7 @@ import { runClusterTool } from "./cluster-tool.ts";
 import { withDroppedPeers } from "./dropped-peers.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
+import type { RemoteInvitations } from "./joining/remote-invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
 import { operatorHandlers } from "./operator-actions.ts";
 import type { PlacementExplainer } from "./placement-reasons.ts";
@@ -76,6 +77,7 @@ export interface NodeApiDeps {
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
+  readonly remoteInvitations: Pick<RemoteInvitations, "handlers">;
   readonly placements: PlacementExplainer;
   readonly formation: ViewFormation;
   readonly readiness: ReadinessService;
@@ -159,6 +161,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
     "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
     ...memberHandlers(deps, deps.invitations),
+    ...deps.remoteInvitations.handlers,
     ...secretHandlers(deps, refuseWhenStopping),
   };
 }

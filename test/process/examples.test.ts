@@ -8,9 +8,9 @@ import { Cluster, type CommandResult, configuration, dummy } from "../lab/cluste
 import { requires } from "../lab/requires.ts";
 import { runCommand } from "./in-process.ts";
 
-/** Examples that would not terminate, or would write outside the test's directory. `demo`, `web` and `cluster` have their own tests. */
+/** Examples that would not terminate, or would write outside the test's directory. `demo`, `web`, `cluster` and `remote` have their own tests. */
 const NOT_HERE =
-  /--watch|logs \w+ -f|^systole (demo|web)|^systole (new |migrate)|^systole cluster (init|join|stop)|\/etc\//;
+  /--watch|logs \w+ -f|^systole (demo|web)|^systole (new |migrate)|^systole cluster (init|join|stop)|^systole remote join|\/etc\//;
 /** Mapped below the test's directory: `export` would install agents on this machine, in front of Debian's. */
 const SYSTEM_DIRECTORIES = /(?<= )\/(?=(?:usr|var)\/)/g;
 /** Exit code of a usage error. */

@@ -30,7 +30,6 @@ import {
   SECRET_BYTES,
 } from "../../protocol/joining.ts";
 import { activeResources } from "../../services/controller/status/history.ts";
-import type { RemoteEndpoint } from "../../services/remote/contract.ts";
 import { ownerOf, remoteState } from "../../services/remote/node-state.ts";
 import { operatorEvent } from "../operator-actions.ts";
 import type { ApiHandlers } from "../server.ts";
@@ -51,8 +50,6 @@ export interface RemoteInvitationsDeps {
   };
   readonly remoteKeys: Pick<RemoteKeys, "set" | "revoke" | "commit">;
   readonly joinServer: Pick<JoinServer, "open" | "withdraw">;
-  /** Resolves with the reason if no daemon with this key answers there. */
-  readonly probe: (endpoint: RemoteEndpoint, key: Uint8Array) => Promise<string | undefined>;
 }
 
 interface Invitation {
@@ -65,6 +62,7 @@ export class RemoteInvitations {
   readonly #deps: RemoteInvitationsDeps;
   /** Closes the invitation that this member has issued, by node. */
   readonly #closers = new Map<string, () => void>();
+  readonly #closing = new AbortController();
 
   constructor(deps: RemoteInvitationsDeps) {
     this.#deps = deps;
@@ -122,6 +120,7 @@ export class RemoteInvitations {
   }
 
   close(): void {
+    this.#closing.abort();
     for (const close of [...this.#closers.values()]) close();
   }
 
@@ -158,18 +157,21 @@ export class RemoteInvitations {
   }
 
   async #admit(node: RemoteNode, key: Uint8Array, invitation: Invitation): Promise<void> {
-    const { host, config, remoteKeys, probe } = this.#deps;
+    const { host, config, remoteKeys } = this.#deps;
     const { name, server = name, port } = node;
     const { who } = invitation;
 
-    const problem = await probe({ node: name, server, port }, key);
-    if (problem !== undefined) {
+    // Most clusters have no remote nodes, and need not load TLS.
+    const { dial } = await import("../../node/remote/tls.ts");
+    const link = await dial({ node: name, server, port }, { cluster: config.cluster, key }, this.#closing.signal);
+    if (typeof link === "string") {
       const how = `Check that this is the address of ${name}, that no other program has this port, and that the firewall admits all members`;
       throw refused(
         "no-answer",
-        `${config.self.name} does not reach the daemon at ${server} port ${port}: ${problem}. ${how}.`,
+        `${config.self.name} does not reach the daemon at ${server} port ${port}: ${link}. ${how}.`,
       );
     }
+    link.destroy();
 
     // Starts that failed for lack of a key would ban the connection.
     if (awaitsConnection(host.cib, node)) {

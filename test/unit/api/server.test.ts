@@ -72,6 +72,8 @@ const handlers: ApiHandlers = {
   "member-replace": () => ({ token: "", untilEpochMs: 0 }),
   "member-remove": () => ({ nodes: [], absent: [] }),
   "key-change": () => ({ fingerprint: "", nodes: [] }),
+  "remote-invite": () => ({ token: "", untilEpochMs: 0 }),
+  "remote-revoke": () => ({ changed: false }),
   shutdown: () => ({ accepted: true }),
 };
 

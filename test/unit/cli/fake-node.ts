@@ -354,6 +354,8 @@ export class FakeNode {
       "member-replace": () => ({ token: "", untilEpochMs: 0 }),
       "member-remove": () => ({ nodes: [], absent: [] }),
       "key-change": () => ({ fingerprint: "", nodes: [] }),
+      "remote-invite": () => ({ token: "", untilEpochMs: 0 }),
+      "remote-revoke": () => ({ changed: false }),
       shutdown: () => {
         setImmediate(() => void this.#close());
         return { accepted: true };

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { DEFAULT_REMOTE_CONFIG } from "../../../os/paths.ts";
 import type { CliIo } from "../../io.ts";
 import { commandGroup, verb } from "../../options.ts";
+import { remoteVerbs } from "./verbs.ts";
 
 function runVerb(io: CliIo): Command {
   return verb("run", "run the daemon of a remote node in this process until it is stopped (SIGTERM)", [
@@ -20,6 +21,7 @@ function runVerb(io: CliIo): Command {
 
 export function remoteCommand(io: CliIo): Command {
   return commandGroup("remote", "machines that run services without being members: add, list and remove them", [
+    ...remoteVerbs(io),
     runVerb(io),
   ]);
 }
