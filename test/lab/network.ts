@@ -21,7 +21,7 @@ type Place = number | "hub";
 export class Network {
   /** Random, because tests in separate PID namespaces have the same process ids. */
   readonly #name = `systole-${randomBytes(4).toString("hex")}`;
-  readonly #places: readonly Place[];
+  readonly #places: Place[];
   #hasServiceBridge = false;
 
   /** Connects machines 1 to `count`, whose devices are link0 and link1. */
@@ -39,6 +39,17 @@ export class Network {
       this.remove();
       throw error;
     }
+  }
+
+  /** Connects one more machine. Its id is below 254. */
+  add(id: number): void {
+    this.#places.push(id);
+    runSync(["ip", "netns", "add", this.#namespace(id)]);
+    this.#ip(
+      "hub",
+      LINKS.flatMap((_, link) => this.#linkCableCommands(link, id)),
+    );
+    this.#ip(id, ["link set lo up", ...linkCommands(id)]);
   }
 
   /** The prefix that runs a command there. */
@@ -90,8 +101,11 @@ export class Network {
   }
 
   #bridgeCommands(link: number, ids: readonly number[]): string[] {
-    const cables = ids.flatMap((id) => this.#cableCommands(`br${link}`, `p${id}-${link}`, id, `link${link}`));
-    return [`link add name br${link} up type bridge`, ...cables];
+    return [`link add name br${link} up type bridge`, ...ids.flatMap((id) => this.#linkCableCommands(link, id))];
+  }
+
+  #linkCableCommands(link: number, id: number): string[] {
+    return this.#cableCommands(`br${link}`, `p${id}-${link}`, id, `link${link}`);
   }
 
   #cableCommands(bridge: string, port: string, id: number, device: string): string[] {

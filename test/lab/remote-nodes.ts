@@ -1,4 +1,5 @@
-// Real remote nodes for a cluster on loopback: a machine, a directory and an address for each. They join as a user's would, with an invitation.
+// Real remote nodes for a cluster: a machine, a directory and an address for each, on loopback or on the first link of its network.
+// They join as a user's would, with an invitation.
 //
 //   const remotes = await RemoteNodes.create(cluster, { count: 2 });
 //   await cluster.startAll();
@@ -16,15 +17,19 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
 import { type Cluster, PROGRAM } from "./cluster.ts";
+import { attempt, outputOf } from "./command.ts";
 import { pairs } from "./configuration.ts";
-import { type ClusterNode, type Environment, Machine } from "./machine.ts";
+import { type ClusterNode, type Environment, Machine, type Machines } from "./machine.ts";
+import { LINKS } from "./network.ts";
 
 /** Above those of the members, so that a remote node is never taken for one. */
-const FIRST_ID = 1_000;
+const FIRST_ID = 100;
 
-export interface RemoteOptions {
+export interface RemoteOptions<Kind extends Machine = Machine> {
   /** They are named r1, r2 and so on. Default: 1. */
   readonly count?: number;
+  /** The kind of machine. Defaults to plain processes. */
+  readonly machines?: Machines<Kind>;
   /** Additional keys for every daemon's configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
@@ -36,17 +41,18 @@ export interface ConnectionOptions {
   readonly parameters?: Readonly<Record<string, string>>;
 }
 
-export class RemoteNodes {
+export class RemoteNodes<Kind extends Machine = Machine> {
   readonly nodes: readonly ClusterNode[];
   readonly port: number;
+  readonly machines: readonly Kind[];
   readonly #cluster: Cluster;
-  readonly #machines: readonly Machine[];
 
-  private constructor(cluster: Cluster, port: number, { count = 1, config }: RemoteOptions) {
+  private constructor(cluster: Cluster, port: number, machineOf: Machines<Kind>, { count = 1, config }: RemoteOptions) {
     this.#cluster = cluster;
     this.port = port;
     this.nodes = Array.from({ length: count }, (_, index) => describeRemote(cluster.directory, index + 1));
-    this.#machines = this.nodes.map((node) => new Machine(node, undefined));
+    for (const { id } of this.nodes) cluster.networks?.add(id);
+    this.machines = this.nodes.map((node) => machineOf(node, cluster.networks));
 
     for (const node of this.nodes) {
       const listen = { address: this.address(node), port };
@@ -58,21 +64,26 @@ export class RemoteNodes {
   }
 
   /** Writes their files, and starts nothing. They are powered off when the test ends. */
+  static create<Kind extends Machine = Machine>(
+    cluster: Cluster,
+    options?: RemoteOptions<Kind>,
+  ): Promise<RemoteNodes<Kind>>;
   static async create(cluster: Cluster, options: RemoteOptions = {}): Promise<RemoteNodes> {
-    if (cluster.networks !== undefined) throw new Error("Remote nodes need a cluster on loopback.");
-
-    const remotes = new RemoteNodes(cluster, await freePort(), options);
-    cluster.others.push(...remotes.#machines);
+    const machineOf: Machines = options.machines ?? ((node, network) => new Machine(node, network));
+    const remotes = new RemoteNodes(cluster, await freePort(), machineOf, options);
+    cluster.others.push(...remotes.machines);
     return remotes;
   }
 
-  machine({ name }: Pick<ClusterNode, "name">): Machine {
-    const machine = this.#machines.find(({ node }) => node.name === name);
+  machine({ name }: Pick<ClusterNode, "name">): Kind {
+    const machine = this.machines.find(({ node }) => node.name === name);
     if (machine === undefined) throw new Error(`no remote node ${name}`);
     return machine;
   }
 
   address({ id }: ClusterNode): string {
+    if (this.#cluster.networks !== undefined) return `${LINKS[0]}${id}`;
+
     const number = id - FIRST_ID;
     return `127.50.${Math.floor(number / 200)}.${(number % 200) + 1}`;
   }
@@ -90,13 +101,17 @@ export class RemoteNodes {
     return this.nodes.map(connection).join("");
   }
 
+  powerOn(node: ClusterNode, environment: Environment = {}, program = PROGRAM): void {
+    const command = [process.execPath, program, "remote", "run", node.configPath];
+    this.machine(node).start(command, { TMPDIR: this.#cluster.directory, ...environment });
+  }
+
   /** Powers the machine on, and resolves when its daemon listens. */
   async start(node: ClusterNode, environment: Environment = {}): Promise<void> {
     const machine = this.machine(node);
     const starts = () => machine.log(Number.MAX_SAFE_INTEGER).split('"code":"started"').length;
     const before = starts();
-    const command = [process.execPath, PROGRAM, "remote", "run", node.configPath];
-    machine.start(command, { TMPDIR: this.#cluster.directory, ...environment });
+    this.powerOn(node, environment);
 
     await eventually(() => starts() > before || !machine.isRunning, `the daemon of ${node.name} listens`);
     if (!machine.isRunning) throw new Error(`the daemon of ${node.name} has ended\n${machine.log()}`);
@@ -105,7 +120,13 @@ export class RemoteNodes {
   /** Gives a running daemon a new key, which enables its connection. */
   async join(node: ClusterNode, member: ClusterNode): Promise<void> {
     const { token } = await inviteRemoteNode(createSession(this.#cluster.client(member), "test"), node.name);
-    await joinAsRemote(token, { directory: node.directory, start: false });
+    if (this.#cluster.networks === undefined) {
+      await joinAsRemote(token, { directory: node.directory, start: false });
+      return;
+    }
+
+    const command = [process.execPath, PROGRAM, "remote", "join", token, "--dir", node.directory, "--no-start"];
+    outputOf(await attempt([...this.machine(node).enter(), ...command]), `${node.name} joins`);
   }
 
   /** Starts and joins one node after the other, and waits until all are online. The configuration must have their connections. */
