@@ -108,6 +108,7 @@ export class ServiceMessages {
       }
       case "remote-attached":
       case "remote-superseded":
+      case "remote-lost":
       case "remote-rebooted":
       case "remote-answers":
         this.#report(from, { ...message, from });

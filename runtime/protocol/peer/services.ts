@@ -253,6 +253,7 @@ const remoteSchemas = [
     closed,
   ),
   Type.Object({ type: Type.Literal("remote-superseded"), ...session, laterEpoch: count }, closed),
+  Type.Object({ type: Type.Literal("remote-lost"), ...session, reason: text }, closed),
   Type.Object({ type: Type.Literal("remote-rebooted"), ...session }, closed),
   Type.Object({ type: Type.Literal("remote-answers"), ...session }, closed),
 ] as const;

@@ -168,6 +168,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       case "operations-under-way":
       case "remote-attached":
       case "remote-superseded":
+      case "remote-lost":
       case "remote-rebooted":
       case "remote-answers":
         this.#planning.report(input);

@@ -37,6 +37,8 @@ export type RemoteReport = Session &
       }
     /** The daemon obeys this later epoch. */
     | { readonly type: "remote-superseded"; readonly laterEpoch: number }
+    /** Its daemon is silent or has crashed. A monitor of the connection fails for the same reason, if one runs. */
+    | { readonly type: "remote-lost"; readonly reason: string }
     /** Its machine has booted again, so nothing of the session still runs. */
     | { readonly type: "remote-rebooted" }
     /** The daemon of a node that is down answers again. `epoch` is the last one issued. */

@@ -139,7 +139,7 @@ export class RemoteSession {
       const { incarnation, version, recorded } = this.#daemon;
       const daemon = { incarnation, ...given({ version }), recorded };
       this.#deps.emit({ type: "report", report: { type: "remote-attached", ...this.#session, ...daemon } });
-    }
+    } else this.#reportLoss(this.#loss);
     this.#step({ type: "report-again" });
   }
 
@@ -260,6 +260,11 @@ export class RemoteSession {
   #setLoss(loss: string | undefined): void {
     this.#loss = loss;
     this.#deps.emit({ type: "recheck", resource: this.#session.remote, afterMs: 0, isEvent: true });
+    if (loss !== undefined) this.#reportLoss(loss);
+  }
+
+  #reportLoss(reason: string): void {
+    this.#deps.emit({ type: "report", report: { type: "remote-lost", ...this.#session, reason } });
   }
 
   #step(input: ExecutorInput): void {

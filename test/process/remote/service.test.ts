@@ -17,7 +17,7 @@ export default defineResourceAgent({
   name: "keeper",
   summary: "A process that needs a password",
   parameters: Type.Object({ password: Type.String(), file: Type.String() }),
-  permissions: { daemon: ["sh *"], write: ["{file}"], record: true, cluster: true },
+  permissions: { daemon: ["sh"], write: ["{file}"], record: true, cluster: true },
   monitor: async ({ daemon }) => ((await daemon.adopt()).identity === undefined ? "stopped" : "running"),
   async start({ daemon, fs, node, params, record, cluster }) {
     await record.replace(await record.get(), node);

@@ -1,11 +1,15 @@
 // The coordinator's record of who owns each remote node, and of whether it is up. All of it is in the status, so the next coordinator goes on from there.
 
-import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
+import { primitivesById } from "../../../model/records/preflight.ts";
 import { RELEASE } from "../../../model/status/nodes.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { isTrue, sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../attributes/edits.ts";
 import { isFailure, isRecurring } from "../../executor/history.ts";
 import type { OperationResult } from "../../operation.ts";
@@ -22,7 +26,8 @@ import {
 } from "../../remote/node-state.ts";
 import { recordElement } from "../../start-records/reported.ts";
 import { cleanUp } from "../cleanup.ts";
-import { type ControllerContext, nodeName } from "../effects.ts";
+import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
+import { externalFailureEdits } from "../status/external-failure.ts";
 import { activeResources, historyOf, historyPath, isActive, isHealthyOn } from "../status/history.ts";
 import { forgetEdits, INCARNATION } from "../status/node-states.ts";
 import { forgetResourceEdits } from "../status/results.ts";
@@ -56,6 +61,9 @@ export function recordReport(report: RemoteReport, from: NodeId, context: Contro
       if (report.laterEpoch > issuedEpoch(cib, remote))
         context.writer.write([stateEdit(remote, { [ISSUED_EPOCH]: `${report.laterEpoch}` })]);
       release(report, from, context);
+      break;
+    case "remote-lost":
+      if (isOwner) recordUnmonitoredLoss(report, from, context);
       break;
     case "remote-rebooted":
       if (isOwner) recordReboot(remote, context);
@@ -229,10 +237,42 @@ function recordMonitor(result: OperationResult, before: Element, context: Contro
   const isLost = isFailure(result);
   if (isLost !== isConnected(remoteState(context.writer.working, name))) return;
 
-  context.writer.report([stateEdit(name, { in_ccm: `${!isLost}` })], undefined);
-  if (!isLost) return;
+  if (isLost) recordLoss(name, result.reason, before, context);
+  else context.writer.report([stateEdit(name, { in_ccm: "true" })], undefined);
+}
 
-  const text = `${name} is lost: ${result.reason}. Its resources may still run there`;
+/** The scheduler fences a node whose connection has failed. A monitor that is only paused fails when it resumes, unless the node is back by then. */
+function recordUnmonitoredLoss(
+  { remote, reason }: Extract<RemoteReport, { type: "remote-lost" }>,
+  member: NodeId,
+  context: ControllerContext,
+): void {
+  const { writer, config } = context;
+  const before = writer.working;
+  const isWatched = historyOf(before, `${member}`, remote)?.children.some(isRecurring) === true;
+  if (isWatched) return;
+
+  const connection = primitivesById(configurationOf(context)).get(remote);
+  if (connection !== undefined && !hasMonitor(connection) && isHealthyOn(before, `${member}`, remote)) {
+    const node = { id: `${member}`, name: nodeName(config, member) };
+    const failure = { reason, uuid: config.runId, nowEpochSeconds: Number(epochSeconds(context)) };
+    writer.report(externalFailureEdits(before, node, remote, failure), undefined);
+    context.replan(`${remote} is lost`);
+  }
+  if (isConnected(remoteState(before, remote))) recordLoss(remote, reason, before, context);
+}
+
+function hasMonitor({ config }: ConfiguredResource): boolean {
+  return childrenNamed(childNamed(config, "operations"), "op").some(
+    ({ attributes: { name, interval, enabled = "true", role = "Started" } }) =>
+      name === "monitor" && parseIntervalMs(interval) > 0 && isTrue(enabled) && sameText(role, "Started"),
+  );
+}
+
+function recordLoss(name: string, reason: string, before: Element, context: ControllerContext): void {
+  context.writer.report([stateEdit(name, { in_ccm: "false" })], undefined);
+
+  const text = `${name} is lost: ${reason}. Its resources may still run there`;
   context.report({ kind: "view", code: "remote-lost", text, severity: "error", node: name });
   context.onLoss({ id: name, name }, before);
 }

@@ -168,6 +168,13 @@ describe("a remote node is fenced before its services recover, and returns by it
     assertFenced(cluster, 1_000);
   });
 
+  test("if its connection has no monitor", () => {
+    const cluster = running({ connection: CONNECTION.replace(/<operations>.*<\/operations>/, "") });
+    cluster.silence(4);
+    assertFenced(cluster, 30_500);
+    assert.notEqual(cluster.whenEvent({ code: "remote-lost", node: "r1" }), undefined);
+  });
+
   test("with reconnect_interval", () => {
     const parameters = `<instance_attributes id="p"><nvpair id="p1" name="reconnect_interval" value="60s"/></instance_attributes>`;
     const cluster = running({ connection: CONNECTION.replace("<operations>", `${parameters}<operations>`) });
@@ -213,6 +220,42 @@ test("a daemon that is stopped has its services moved first, is not fenced, and 
   assert.deepEqual(cluster.where("web"), ["r1"]);
   assert.equal(cluster.count({ action: "power-off" }), 0);
   assert.equal(cluster.whenEvent({ code: "start-failed" }), undefined);
+});
+
+describe("a loss is reported while maintenance pauses the monitors", () => {
+  function lostInMaintenance() {
+    const cluster = running({ properties: '<nvpair id="o2" name="maintenance-mode" value="false"/>' });
+    const setMaintenance = (value: string): void => {
+      const set = { name: "cluster_property_set", id: "o" };
+      const path = [{ name: "configuration" }, { name: "crm_config" }, set, { name: "nvpair", id: "o2" }];
+      const edits = [{ edit: "set", path, attributes: { value } }] as const;
+      cluster.input(3, { type: "change", request: { id: value, who: "test", why: "test", edits } });
+      cluster.run(SETTLE_MS);
+    };
+
+    setMaintenance("true");
+    cluster.cut.add(2);
+    cluster.run(60_000);
+    assert.notEqual(cluster.whenEvent({ code: "remote-lost", node: "r1" }), undefined);
+    assert.equal(cluster.count({ action: "power-off" }), 0);
+    return { cluster, endMaintenance: () => setMaintenance("false") };
+  }
+
+  test("and forgotten if the node is back by its end", () => {
+    const { cluster, endMaintenance } = lostInMaintenance();
+    cluster.cut.clear();
+    cluster.run(SETTLE_MS);
+    endMaintenance();
+    assertUndisturbed(cluster);
+  });
+
+  test("and otherwise the node is fenced then", () => {
+    const { cluster, endMaintenance } = lostInMaintenance();
+    endMaintenance();
+    assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1);
+    assert.match(cluster.where("web").join(), /^n\d$/);
+    assert.deepEqual(cluster.doubles, []);
+  });
 });
 
 test("a machine that reboots within the timeout is not fenced, and its service starts again", () => {

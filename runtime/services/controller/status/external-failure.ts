@@ -1,0 +1,55 @@
+// Status edits for a failure that no operation has found, so that the cluster recovers the resource.
+
+import { type Element, element } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { addScores, formatScore, parseScore } from "../../../model/values/score.ts";
+import { attributeEdit, transientAttribute } from "../../attributes/edits.ts";
+import { historyOf, historyPath } from "./history.ts";
+
+/** Pacemaker's name for such a failure. */
+const OPERATION = "asyncmon";
+
+interface ExternalFailure {
+  readonly reason: string;
+  /** Takes the place of the coordinator in the transition key. */
+  readonly uuid: string;
+  readonly nowEpochSeconds: number;
+}
+
+export function externalFailureEdits(
+  cib: Element,
+  node: { readonly id: string; readonly name: string },
+  resource: string,
+  { reason, uuid, nowEpochSeconds }: ExternalFailure,
+): CibEdit[] {
+  const recorded = historyOf(cib, node.id, resource)?.children ?? [];
+  const highest = (name: string): number =>
+    Math.max(0, ...recorded.map(({ attributes }) => Number(attributes[name]) || 0));
+  const key = `-1:-1:0:${uuid}`;
+  const operation = element("lrm_rsc_op", {
+    id: `${resource}_last_failure_0`,
+    operation_key: `${resource}_${OPERATION}_0`,
+    operation: OPERATION,
+    "transition-key": key,
+    "transition-magic": `0:1;${key}`,
+    "exit-reason": reason,
+    on_node: node.name,
+    // Newer than the history by its time, and older than the next operation of the node by its number.
+    "call-id": `${highest("call-id")}`,
+    "last-rc-change": `${Math.max(nowEpochSeconds, highest("last-rc-change") + 1)}`,
+    "rc-code": "1",
+    "op-status": "0",
+    interval: "0",
+    "exec-time": "0",
+    "queue-time": "0",
+  });
+
+  const suffix = `${resource}#${OPERATION}_0`;
+  const count = addScores(parseScore(transientAttribute(cib, node.id, `fail-count-${suffix}`) ?? "0") ?? 0, 1);
+  const edits: (CibEdit | undefined)[] = [
+    { edit: "put", parent: [...historyPath(node.id), { name: "lrm_resource", id: resource }], element: operation },
+    attributeEdit(cib, node.id, `fail-count-${suffix}`, formatScore(count)),
+    attributeEdit(cib, node.id, `last-failure-${suffix}`, `${nowEpochSeconds}`),
+  ];
+  return edits.filter((edit) => edit !== undefined);
+}
