@@ -44,7 +44,7 @@ async function begin(scope: Scope) {
   const json = async (on: ClusterNode, command: string) => JSON.parse(await cluster.sh(on, `systole ${command} --json`));
   const joinWith = async (token: string, flags = "") => {
     const command = `${POWER_MARKER}=${directory} systole remote join ${token} --dir ${directory} --json ${flags}`;
-    return JSON.parse((await cluster.attempt("client", command)).stdout);
+    return JSON.parse((await cluster.attempt("client", command)).out);
   };
   const events = (code: string, node = "r1") => cluster.watch.events.filter((event) => hasFields(event, { code, node }));
   const startDaemon = () => machine.start([process.execPath, PROGRAM, "remote", "run", configPath]);
@@ -58,13 +58,13 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
   const isOnline = async () => (await json(one, "remote list")).nodes[0].state === "online";
   const port = await freePort();
   const { token } = await json(one, `remote add r1 --address ${ADDRESS}:${port}`);
-  await cluster.sh(one, "systole resource update r1 --op 'monitor interval=10s timeout=10s'");
+  await cluster.sh(one, "systole resource update r1 --op monitor interval=10s timeout=10s");
 
   await t.test("its token admits no member", async () => {
     const directory = join(cluster.directory, "intruder");
     await json(one, "cluster invite");
     const result = await cluster.attempt("client", `systole cluster join ${token} --node n9 --dir ${directory} --json`);
-    assert.equal(JSON.parse(result.stdout).error.code, "no-answer");
+    assert.equal(JSON.parse(result.out).error.code, "no-answer");
     assert.ok(!existsSync(join(directory, "cluster.key")));
   });
 
@@ -96,7 +96,7 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
   });
 
   await t.test("it is fenced when it hangs, and returns by itself", async () => {
-    await cluster.sh(one, "systole resource clear app && systole constraint location app prefers r1");
+    await cluster.sh(one, "systole resource clear app && systole constraint add app prefers r1 100");
     await machine.freeze();
     await cluster.runs(one, "app", (on) => on !== "r1");
     assert.deepEqual(await machine.processes(), []);
