@@ -38,8 +38,10 @@ if (args.includes("--rewrite")) process.env["SYSTOLE_GOLDEN_REWRITE"] = "1";
 process.env["SYSTOLE_TEST_QUICK"] = suite.quick ? "1" : "0";
 // From Node.js 22 on, this saves a third of the CPU time of short programs, such as exported agents.
 process.env["NODE_COMPILE_CACHE"] = join(bundleDirectory, "compile-cache");
+// esbuild otherwise spends much of its time collecting garbage.
+process.env["GOGC"] ??= "400";
 
-const jobs = jobsOf(files);
+const jobs = jobsOf(files, suite);
 print(`Running ${files.length} test files in ${jobs.length} processes on Node.js ${process.versions.node}`);
 await bundleJobs(jobs, bundleDirectory);
 

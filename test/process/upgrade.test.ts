@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { checkHealth } from "../../runtime/client/diagnostics/doctor.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
-import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
+import { OLDEST_AND_LATEST, RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
+import { skipUnlessIn } from "../runs.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
@@ -135,7 +136,7 @@ async function restartWithServices(cluster: Cluster): Promise<void> {
 }
 
 for (const { name, featureLevel } of RELEASES) {
-  const skip = releaseMissing(name);
+  const skip = skipUnlessIn(OLDEST_AND_LATEST, name) || releaseMissing(name);
 
   test(`nodes of ${name} and of this release form one cluster, and each fences the other`, { skip }, async (t) => {
     const earlier = releaseProgram(name);

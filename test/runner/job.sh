@@ -1,8 +1,9 @@
-# job.sh TIMES_FILE MODE COMMAND...: runs the process of a job, and records its CPU time.
+# job.sh TIMES_FILE TSX_CACHE MODE COMMAND...: runs the process of a job, and records its CPU time.
 # In the mode "isolated", this shell is the init process of new namespaces: it reaps orphans, and its end kills them.
+# In the mode "background", the job gets only the CPU time that no other wants.
 set -e
-times_file=$1 mode=$2
-shift 2
+times_file=$1 tsx_cache=$2 mode=$3
+shift 3
 
 if [ "$mode" = isolated ]; then
   ip link set lo up
@@ -13,7 +14,15 @@ if [ "$mode" = isolated ]; then
     mkdir -p "$directory"
     mount -t tmpfs -o mode=755 tmpfs "$directory"
   done
+elif [ "$mode" = background ]; then
+  # The kernel shares CPU time between sessions first, and each job has its own.
+  if [ -w /proc/self/autogroup ]; then echo 19 >/proc/self/autogroup || true; fi
+  set -- nice -n 19 chrt --idle 0 "$@"
 fi
+
+# tsx keeps what it has compiled in TMPDIR, which is new for each job.
+mkdir -p "$tsx_cache"
+ln -s "$tsx_cache" "$TMPDIR/tsx-$EUID"
 
 status=0
 "$@" || status=$?

@@ -1,7 +1,7 @@
 // Divides test files into jobs. A job is one process: a single file, or a shard of files that need no process each.
 
 import { availableParallelism } from "node:os";
-import { isIn, REAL_TIME, SYSTEM } from "./suites.ts";
+import { isIn, REAL_TIME, type Suite, SYSTEM } from "./suites.ts";
 
 export interface Job {
   readonly name: string;
@@ -15,6 +15,10 @@ export interface Job {
   readonly online: boolean;
   /** May take real-time priority, and therefore runs alone. */
   readonly realTime: boolean;
+  /** No delay can fail it, so it may run in the background. */
+  readonly patient?: true;
+  /** Gets only the CPU time that no other job wants. */
+  readonly background?: true;
   readonly timeoutMs: number;
 }
 
@@ -22,6 +26,19 @@ export interface Job {
 const SHARDED = ["unit/", "property/", "golden/", "docs/", "sim/"];
 /** More shards end closer together, but each loads and optimises the same code again. */
 const SHARDS = 3 * availableParallelism();
+
+/** In a full run they compute for long, and read no clock. */
+const PATIENT = [
+  "sim/",
+  "golden/config/round-trip.test.ts",
+  "golden/scheduler/reference.test.ts",
+  "unit/model/order-cycles.test.ts",
+  "unit/model/status.test.ts",
+  "unit/model/validate.test.ts",
+  "unit/services/nothing-pending.test.ts",
+  "unit/services/scheduler/explain/references.test.ts",
+  "unit/services/scheduler/explain/remedies/smallest-change.test.ts",
+];
 
 /** The kits locate a plugin's file from its code. */
 const KITS = /^conformance\/(?!sandbox\/)/;
@@ -73,6 +90,8 @@ const LONG = [
 
 const TIMEOUT_MS = 300_000;
 const LONG_TIMEOUT_MS = 900_000;
+/** It may have to wait until the other jobs have ended. */
+const BACKGROUND_TIMEOUT_MS = 5_400_000;
 
 function fileJob(file: string): Job {
   return {
@@ -101,14 +120,18 @@ function shardJobs(files: readonly string[]): Job[] {
   return jobs;
 }
 
-/** In the order in which they start. */
-export function jobsOf(files: readonly string[]): Job[] {
+export const inBackground = (job: Job): Job => ({ ...job, background: true, timeoutMs: BACKGROUND_TIMEOUT_MS });
+
+/** In the order in which they start. A quick run leaves no gaps for patient jobs. */
+export function jobsOf(files: readonly string[], { quick }: Suite): Job[] {
+  const patient = quick ? [] : files.filter((file) => isIn(file, PATIENT));
   const long = LONG.flatMap((prefix) => files.filter((file) => file.startsWith(prefix)));
-  const others = files.filter((file) => !long.includes(file));
+  const others = files.filter((file) => !long.includes(file) && !patient.includes(file));
 
   return [
     ...long.map(fileJob),
     ...shardJobs(others.filter((file) => isIn(file, SHARDED))),
     ...others.filter((file) => !isIn(file, SHARDED)).map(fileJob),
+    ...shardJobs(patient).map((job): Job => ({ ...job, patient: true })),
   ];
 }

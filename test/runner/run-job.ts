@@ -4,7 +4,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { withSourcePositions } from "./bundle.ts";
 import type { Job } from "./jobs.ts";
 import { readRecords, type TestRecord } from "./records.ts";
@@ -47,13 +47,15 @@ function killGroup(group: number): void {
 
 function commandOf(job: Job, program: string, logs: string): string[] {
   const isolated = job.isolated && CAN_ISOLATE;
+  const mode = isolated ? "isolated" : job.background ? "background" : "plain";
+  const tsxCache = join(dirname(program), "tsx-cache");
   return [
     isolated ? NAMESPACES : [],
     !job.realTime && CAN_DROP_REAL_TIME ? WITHOUT_REAL_TIME : [],
-    ["bash", join(import.meta.dirname, "job.sh"), join(logs, "times"), isolated ? "isolated" : "plain"],
+    ["bash", join(import.meta.dirname, "job.sh"), join(logs, "times"), tsxCache, mode],
     process.execPath,
     GC_FLAG,
-    job.files.length > 1 ? SHARD_FLAGS : [],
+    job.files.length > 1 || job.patient ? SHARD_FLAGS : [],
     `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
     `--test-reporter-destination=${join(logs, "records.jsonl")}`,
     program,

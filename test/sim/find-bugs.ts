@@ -3,8 +3,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IS_SAMPLED } from "../runs.ts";
 import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
-import { runTask, taskFor } from "./worker.ts";
+import { runTask, type Task, taskFor } from "./worker.ts";
+import type { Violation } from "./world.ts";
+
+/** A sampled run follows the control only to the end of the minute in which the bug showed. */
+async function controlViolations(task: Task, foundAtMs: number): Promise<readonly Violation[]> {
+  const minutes = IS_SAMPLED ? Math.min(task.minutes, Math.floor(foundAtMs / 60_000) + 1) : task.minutes;
+  const { violations } = (await runTask({ ...task, minutes, isControl: true })).result;
+  return minutes === task.minutes ? violations : violations.filter(({ atMs }) => atMs < minutes * 60_000);
+}
 
 /** One test for each bug that shows in that layer. */
 export function testBugsOf(layer: "kernel" | "all"): void {
@@ -16,8 +25,7 @@ export function testBugsOf(layer: "kernel" | "all"): void {
         const [first] = (await runTask(taskFor(name, seed))).result.violations;
         if (first === undefined) continue;
         context.diagnostic(`seed ${seed}: ${first.checker}: ${first.text}`);
-        const control = await runTask({ ...taskFor(name, seed), isControl: true });
-        assert.deepEqual(control.result.violations, [], `seed ${seed} without the bug`);
+        assert.deepEqual(await controlViolations(taskFor(name, seed), first.atMs), [], `seed ${seed} without the bug`);
         return;
       }
       assert.fail(`no checker has found it in ${bug.seeds} seeds`);

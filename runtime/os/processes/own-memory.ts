@@ -56,7 +56,9 @@ function favourSizeUntilBusy(): void {
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */
 export function saveMemory(): void {
-  if (process.versions.node.startsWith(TUNED_NODE)) favourSizeUntilBusy();
+  const favoursSpeed = process.env["SYSTOLE_FAVOUR_SPEED"] === "1";
+  if (process.versions.node.startsWith(TUNED_NODE) && !favoursSpeed) favourSizeUntilBusy();
+
   Buffer.poolSize = BUFFER_POOL_BYTES;
   setInterval(releaseFreeMemory, RELEASE_INTERVAL_MS).unref();
 }

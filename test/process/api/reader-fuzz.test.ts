@@ -9,11 +9,13 @@ import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import { Cluster, configuration, dummy, pairs, WAIT_MS } from "../../lab/cluster.ts";
-import { runs } from "../../runs.ts";
+import { IS_SAMPLED } from "../../runs.ts";
 import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */
 const MAIN_SILENCE_MS = 15_000;
+/** For each method that a reader may call. */
+const REQUESTS = IS_SAMPLED ? 20 : 60;
 const METHODS = Object.keys(API).filter(isMethod);
 const REFUSALS = ["not-found", "request-too-large"];
 
@@ -49,7 +51,7 @@ test("a node survives every method with extreme input from a reader, and stays a
   await reader.call("look-only", {});
   for (const method of METHODS.filter((one) => one !== "act-as")) {
     const isAllowed = ROLES[method] === "readOnly";
-    const samples = fc.sample(extremeValues(API[method].params), { seed: 28, numRuns: isAllowed ? runs(60) : 3 });
+    const samples = fc.sample(extremeValues(API[method].params), { seed: 28, numRuns: isAllowed ? REQUESTS : 3 });
     const distinct = new Map(samples.map((params) => [JSON.stringify(params), params]));
     const outcomes = new Set<string>();
     for (const params of distinct.values()) outcomes.add(await outcome(reader, method, params));

@@ -6,9 +6,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { jobsOf } from "../../runner/jobs.ts";
+import { type Job, jobsOf } from "../../runner/jobs.ts";
+import { runPool } from "../../runner/pool.ts";
 import { summarize } from "../../runner/report.ts";
-import { ROOT, SUITES, testFiles } from "../../runner/suites.ts";
+import { ROOT, SUITES, type Suite, testFiles } from "../../runner/suites.ts";
+import { OUTSIDE_SAMPLE } from "../../runs.ts";
 
 const PASSED = { outcome: "passed", file: "a.test.ts", name: "a", nesting: 0 } as const;
 const CI = { requireAll: true, hasShared: true };
@@ -38,13 +40,30 @@ test("CI may skip what needs ../shared only where there is none, and lists it", 
   assert.equal(summarize(records, CI).ok, false);
 });
 
+test("CI may skip a row outside the sample, and lists it", () => {
+  const { ok, text } = summarize(withSkip(OUTSIDE_SAMPLE), CI);
+
+  assert.equal(ok, true);
+  assert.ok(text.includes(OUTSIDE_SAMPLE));
+});
+
+test("the pool runs each job once, and only patient ones in the background", async () => {
+  const jobs = jobsOf(testFiles(), SUITES.system);
+  const started: Job[] = [];
+
+  await runPool(jobs, async (job) => void started.push(job));
+
+  assert.deepEqual(started.map(({ id }) => id).sort(), jobs.map(({ id }) => id).sort());
+  assert.ok(started.every(({ background, patient }) => !background || patient));
+});
+
 test("every file is in one job, and in a suite that CI runs", () => {
   const files = testFiles();
-  const inJobs = jobsOf(files).flatMap((job) => job.files);
+  const inJobs = (suite: Suite) => jobsOf(files, suite).flatMap((job) => job.files);
   const suites = [SUITES.quick, SUITES["real-time"], SUITES.system];
   const forgotten = files.filter((file) => !suites.some((suite) => suite.includes(file)));
 
-  assert.deepEqual(inJobs.sort(), files);
+  for (const suite of suites) assert.deepEqual(inJobs(suite).sort(), files);
   assert.deepEqual(forgotten, []);
 });
 
