@@ -30,7 +30,7 @@ import { type ControllerContext, configurationOf, nodeName } from "../effects.ts
 import { externalFailureEdits } from "../status/external-failure.ts";
 import { activeResources, historyOf, historyPath, isActive, isHealthyOn } from "../status/history.ts";
 import { forgetEdits, INCARNATION } from "../status/node-states.ts";
-import { forgetResourceEdits } from "../status/results.ts";
+import { forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 
 const DOWN = { in_ccm: "false", expected: "down", [OWNER]: null } as const;
 
@@ -98,12 +98,25 @@ function recordAttach(
   };
   const kept = isSameDaemon ? historiesOf(state) : [];
   const forgotten = isTakeover && !isSameDaemon && state !== undefined ? forgetEdits(state, remote) : [];
-  const inherited = isTakeover ? [inheritedEdit(report, kept)] : [];
+  const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
   context.writer.report([...forgotten, stateEdit(remote, attributes), ...inherited], undefined);
 
   const text = `${remote} is connected through ${nodeName(context.config, member)}`;
   context.report({ kind: "view", code: "remote-connected", text, severity: "info", node: remote });
   context.replan(text);
+}
+
+/** With `reconnect_interval`, the scheduler fences for any recorded break, even for one that the node has since returned from. Fail counts stay. */
+function pastBreakEdits(name: string, owner: NodeId, { writer, config }: ControllerContext): CibEdit[] {
+  const cib = writer.working;
+  if (remoteNodes(cib).get(name)?.kind !== "remote") return [];
+
+  return config.nodes.flatMap(({ id }) => {
+    const history = historyOf(cib, `${id}`, name);
+    const failure = childNamed(history, "lrm_rsc_op", `${name}_last_failure_0`);
+    if (history === undefined || failure === undefined || failure.attributes["operation"] === "start") return [];
+    return id === owner || !isActive(history) ? forgetFailureEdits(cib, `${id}`, name) : [];
+  });
 }
 
 /** The history that a new owner starts with. Whatever may run there, but is not active by the history, is probed. */

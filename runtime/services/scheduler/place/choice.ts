@@ -68,9 +68,8 @@ function reasonToStop({ cluster }: Board, instance: Instance): Source | undefine
   }
   if (instance.primitive.settings.roleLimit === "Stopped") return { kind: "target-role", instance };
   const { connectsTo } = instance.primitive;
-  if (connectsTo !== undefined && cluster.nodes.some(({ name, leaving }) => name === connectsTo && leaving)) {
-    return { kind: "unavailable", state: "leaving" };
-  }
+  const remote = connectsTo === undefined ? undefined : cluster.nodes.find(({ name }) => name === connectsTo);
+  if (remote?.leaving === true) return { kind: "remote-leaving", remote };
   return cluster.definitions.properties.stopAll ? { kind: "stop-all" } : undefined;
 }
 

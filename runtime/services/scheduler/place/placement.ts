@@ -32,6 +32,8 @@ export type Source =
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }
   | { readonly kind: "unavailable"; readonly state: Unavailability }
+  /** The node of a connection has asked to leave, or has been off since. */
+  | { readonly kind: "remote-leaving"; readonly remote: Node }
   /** No location names the node, in an opt-in cluster or with resource-discovery=exclusive. */
   | { readonly kind: "opt-in" | "exclusive-discovery" }
   | { readonly kind: "health" | "base-score" | "stop-all" | "no-quorum" }

@@ -42,6 +42,8 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       return `unfencing of ${premise.node.name}`;
     case "leaving":
       return `shutdown of ${premise.node.name}`;
+    case "remote-leaving":
+      return `${UNAVAILABLE.leaving} ${source.remote.name}`;
     default:
       return PLAIN_CAUSES[premise.kind];
   }

@@ -258,6 +258,27 @@ describe("a loss is reported while maintenance pauses the monitors", () => {
   });
 });
 
+test("a break from which the node has returned does not get it fenced when reconnect_interval is set", () => {
+  const parameters = `<instance_attributes id="p"><nvpair id="p1" name="reconnect_interval" value="0"/></instance_attributes>`;
+  const cluster = running({ connection: CONNECTION.replace("<operations>", `${parameters}<operations>`) });
+  cluster.silence(4);
+  cluster.run(DETECTION_MS + SETTLE_MS);
+  assert.deepEqual(
+    cluster.events.filter(({ text }) => /n\d is shutting down/.test(text)),
+    [],
+  );
+  cluster.startDaemon({ boots: true });
+  cluster.run(SETTLE_MS);
+
+  const connection = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "r1" }];
+  const path = [...connection, { name: "instance_attributes", id: "p" }, { name: "nvpair", id: "p1" }];
+  const edits = [{ edit: "set", path, attributes: { value: "60s" } }] as const;
+  cluster.input(3, { type: "change", request: { id: "interval", who: "test", why: "test", edits } });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  assert.equal(cluster.count({ action: "power-off" }), 1);
+});
+
 test("a machine that reboots within the timeout is not fenced, and its service starts again", () => {
   const cluster = running();
   cluster.startDaemon({ boots: true });

@@ -38,6 +38,14 @@ function unlinked({ links }: Cluster, node: Node): Reason {
   return cause("node-offline", text, { node, resource: links.get(node)?.connection.id });
 }
 
+/** Why the connection of a remote node is not started. */
+export function leavingRemoteReason(node: Node): Reason {
+  if (node.presence === "online") return cause("node-shutdown", `the node ${node.name} is shutting down`, { node });
+
+  const state = node.fenced ? "was fenced" : "was shut down";
+  return cause("node-offline", `the node ${node.name} ${state}, and its daemon has not answered since`, { node });
+}
+
 export function healthReason(cluster: Cluster, node: Node, score: number): Reason {
   const names = [...node.attributes.keys()].filter((name) => name.startsWith("#health")).sort(compareNames);
   const values = names.map((name) => `${name}=${node.attributes.get(name)}`);

@@ -10,7 +10,7 @@ import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
 import { metaOrigin, nodeAttributeElement, withElement } from "./elements.ts";
 import { failCountReason, failureReason } from "./failures.ts";
-import { healthReason, unavailableReason } from "./nodes.ts";
+import { healthReason, leavingRemoteReason, unavailableReason } from "./nodes.ts";
 import { colocationReason, dependentReason, groupId, locationReason, memberReason, ticketReason } from "./relations.ts";
 import {
   frozenReasons,
@@ -77,6 +77,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
 
   // The node
   unavailable: ({ cluster, node }, { state }) => unavailableReason(cluster, node, state),
+  "remote-leaving": (_, { remote }) => leavingRemoteReason(remote),
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
   carrier: ({ node }, { instance: { primitive }, state }) => {
     const trouble = state === "down" ? "has no carrier" : "has recently lost its carrier";
@@ -101,8 +102,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     const text = `${primitive.id} has failed on ${node.name} ${count} times in a row, so another node is preferred until a cleanup`;
     return cause("failures", text, { resource: primitive.id, node, count });
   },
-  "excluding-failure": ({ node }, { fact }) => exclusionReason(fact, node),
-  recovery: ({ node }, { fact }) => exclusionReason(fact, node),
+  "excluding-failure": (context, { fact }) => exclusionReason(fact, context),
+  recovery: (context, { fact }) => exclusionReason(fact, context),
   "shutdown-lock": ({ cluster }, { fact }) => lockReason(cluster, fact),
   "multiple-active": ({ cluster, instance }) => multipleActiveReason(cluster, instance),
 
@@ -177,11 +178,12 @@ const INHERENT: ReadonlySet<Kind> = new Set([
   "opt-in",
 ]);
 
-function exclusionReason({ node: failedOn, excludes, failed }: Fact, node: Node): Reason {
+function exclusionReason({ node: failedOn, excludes, failed }: Fact, { node, instance }: Context): Reason {
   const failure = excludes?.failure ?? failed?.failure;
   const reason = failure && failureReason(failedOn, failure);
   const where = excludes?.scope === "node" ? "there" : "anywhere";
-  const text = `${reason?.text ?? `it failed on ${failedOn.name}`}; it is not tried ${where} again before a cleanup`;
+  const end = instance.primitive.reconnectMs > 0 ? "its reconnect_interval has passed" : "a cleanup";
+  const text = `${reason?.text ?? `it failed on ${failedOn.name}`}; it is not tried ${where} again before ${end}`;
   return { ...reason, code: "failed-for-good", text, node: node.name };
 }
 
