@@ -402,6 +402,7 @@ async function assemble(
     onDiagnosis: (callId, text) => host.agents.diagnose(callId, secrets.redact(text)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster,
+    ocfParameters: (call) => remotes.containerParameters(call),
     readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
   });
   closers.push(() => plugins.close());

@@ -52,6 +52,48 @@ export interface ResourceOptions extends CommonOptions {
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
+/** Options of a bundle. */
+export interface BundleOptions<Inner extends string = string> extends CommonOptions {
+  readonly image: string;
+  /** Default: 1, or `promoted` if that is more. */
+  readonly replicas?: number;
+  /** Default: 1. More need `firstAddress` if there is a resource inside. */
+  readonly replicasPerHost?: number;
+  /** How many instances of the resource inside are promoted. */
+  readonly promoted?: number;
+  /** The resource that the cluster runs in each container. It needs `firstAddress` or `controlPort`. */
+  readonly resource?: Part<Inner>;
+  /** Default: that of the image, or Systole's daemon if there is a resource inside. */
+  readonly command?: string;
+  /** As for `podman run --network`. */
+  readonly network?: string;
+  /** Further options of `podman run`. */
+  readonly options?: string;
+  /** The IPv4 address of the first replica. The others get the following ones. */
+  readonly firstAddress?: string;
+  /** The prefix length of these addresses. Default: 32. */
+  readonly netmask?: number;
+  /** The network interface for these addresses. */
+  readonly interface?: string;
+  /** The TCP port of the daemon in each container. Default: 3121. */
+  readonly controlPort?: number;
+  /** Published ports: `80`, `{ port: 80, inside: 8080 }` or `{ range: "7000-7010" }`. */
+  readonly ports?: readonly BundlePort[];
+  readonly storage?: readonly BundleStorage[];
+}
+
+/** A port, or a range of ports, that a bundle publishes. */
+export type BundlePort = number | { readonly port: number; readonly inside?: number } | { readonly range: string };
+
+/** A directory of the host, mounted at `target`. With `perReplica`, each replica gets a subdirectory of its own. */
+export interface BundleStorage {
+  readonly source: string;
+  readonly target: string;
+  readonly perReplica?: boolean;
+  /** As for `podman run --volume`, such as `ro`. */
+  readonly options?: string;
+}
+
 /** Options of an alert. */
 export interface AlertOptions<Parameters = Values> {
   /** Recipients: addresses or files. */
@@ -212,6 +254,59 @@ export function promotable<const Id extends string, Inner extends string>(
   options?: CommonOptions,
 ): Part<Id | Inner> {
   const part = { ...options, kind: "promotable", id, members: [member], ...sourcePosition() };
+  return part;
+}
+
+/** A raw element without the attributes that are undefined. */
+function sparse(name: string, attributes: Readonly<Record<string, Value | undefined>>, children: readonly Part[] = []) {
+  const written = Object.entries(attributes).filter(([, value]) => value !== undefined);
+  return { kind: "element", name, attributes: Object.fromEntries(written), children };
+}
+
+/** Rejects what an untyped file has misspelled: `rest` is what remains of its options. */
+function refuseUnknown(id: string, rest: object): void {
+  const [stray] = Object.keys(rest);
+  if (stray !== undefined) throw new Error(`bundle "${id}" has the unknown key "${stray}"`);
+}
+
+function portMapping(id: string, given: BundlePort): Part {
+  const { port, inside, range, ...rest }: { port?: number; inside?: number; range?: string } =
+    typeof given === "number" ? { port: given } : given;
+  refuseUnknown(id, rest);
+  return sparse("port-mapping", { id: `${id}-port-${port ?? range}`, port, "internal-port": inside, range });
+}
+
+function storageMapping(id: string, index: number, { source, target, perReplica, options, ...rest }: BundleStorage) {
+  refuseUnknown(id, rest);
+  const from = { [perReplica === true ? "source-dir-root" : "source-dir"]: source };
+  return sparse("storage-mapping", { id: `${id}-storage-${index + 1}`, ...from, "target-dir": target, options });
+}
+
+/** Podman containers: `bundle("web", { image: "localhost/web:1", replicas: 2, firstAddress: "192.0.2.30", ports: [80] })`. */
+export function bundle<const Id extends string, Inner extends string = never>(
+  id: Id,
+  given: BundleOptions<Inner>,
+): Part<Id | Inner> {
+  requireDefined(id, given);
+  const { image, replicas, replicasPerHost, promoted, command, network, options, ...others } = given;
+  const { firstAddress, netmask, interface: device, controlPort, ports = [], storage = [], ...common } = others;
+  const { resource: inside, description, meta = {}, more = [], ...rest } = common;
+  refuseUnknown(id, rest);
+
+  const counts = { replicas, "replicas-per-host": replicasPerHost, "promoted-max": promoted };
+  const addresses = { "ip-range-start": firstAddress, "host-netmask": netmask, "host-interface": device };
+  const pairs = Object.entries(meta).map(([name, value]) => sparse("nvpair", { name, value }));
+  const mappings = ports.map((port) => portMapping(id, port));
+  const mounts = storage.map((mount, index) => storageMapping(id, index, mount));
+  const sections = [
+    sparse("meta_attributes", {}, pairs),
+    sparse("podman", { image, ...counts, "run-command": command, network, options }),
+    sparse("network", { ...addresses, "control-port": controlPort }, mappings),
+    sparse("storage", {}, mounts),
+  ].filter(({ attributes, children }) => Object.keys(attributes).length + children.length > 0);
+
+  const children = [...sections, ...(inside === undefined ? [] : [inside]), ...more];
+  const part = { ...sparse("bundle", { id, description }, children), ...sourcePosition() };
   return part;
 }
 

@@ -133,6 +133,8 @@ export interface PluginHostOptions {
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Without it, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
+  /** Translates the parameters of an OCF agent just before it runs, for the containers of bundles. A rejection fails the call. */
+  readonly ocfParameters?: (call: AgentCall) => Promise<AgentCall["parameters"]>;
   /** Without it, `ctx.cluster` is refused. */
   readonly cluster?: ClusterReader;
   /**

@@ -5,6 +5,7 @@ import { pluginSettings } from "../node/config/plugin-settings.ts";
 import { exitForBug } from "../node/node-process.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
 import { attributeRefusal } from "../node/remote/own-attributes.ts";
+import { containerParameters } from "../node/remote/replica-containers.ts";
 import { acceptLinks } from "../node/remote/tls.ts";
 import { machineBootId } from "../os/boot-id.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
@@ -122,6 +123,8 @@ function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit 
     owner.tell({ type: "event", ...event, text });
   };
 
+  const accessOf = async (resource: string) => (await owner.request("replica", { resource })).access;
+
   return createPluginHost({
     ...pluginSettings(config, config.node),
     ...given({ audit }),
@@ -142,6 +145,7 @@ function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit 
       host().input({ type: "recheck", resource, afterMs, ...given({ isEvent }) }),
     onDiagnosis: (callId, text) => host().input({ type: "diagnosis", callId, text: redactReason(text) }),
     replaceRecord: (resource, expected, value) => cluster.replaceRecord(resource, expected, value),
+    ocfParameters: (call) => containerParameters(call, { config, accessOf }),
     readSecret: (name, resource) => cluster.readSecret(name, resource),
   });
 }

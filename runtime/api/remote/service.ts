@@ -1,27 +1,37 @@
 // Connects a member's links to remote nodes with the rest of the node, and relays the requests of other members to their daemons.
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
+import type { NodeConfig } from "../../node/config/config.ts";
 import type { NodeHost } from "../../node/node-host.ts";
 import { RemoteLinks, type RemoteLinksDeps } from "../../node/remote/links.ts";
+import { containerParameters } from "../../node/remote/replica-containers.ts";
+import { ReplicaKeys } from "../../node/remote/replica-keys.ts";
 import type { SecretService } from "../../node/secrets/service.ts";
 import { errorText } from "../../os/errors.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { MAX_RPC_TEXT, RPC_METHODS } from "../../protocol/peer/rpc.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import type { LinkEffect } from "../../services/remote/contract.ts";
+import { reachableEndpoint } from "../../services/remote/endpoint.ts";
 import type { RemoteToolDeps, RemoteTools } from "./tools.ts";
 
 export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps, "cluster" | "redact"> {
   readonly host: NodeHost;
+  readonly config: NodeConfig;
   readonly plugins: Pick<PluginHost, "trust">;
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
 }
 
 export interface RemoteService extends Pick<RemoteLinks, "perform"> {
+  containerParameters(call: AgentCall): Promise<AgentCall["parameters"]>;
   close(): void;
 }
 
 export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
   const { host, config, plugins, secrets, cluster, redact } = deps;
   let tools: Promise<RemoteTools> | undefined;
+  const replicas = new ReplicaKeys({ self: config.self.id, host, keys: secrets.remoteKeys });
+  const accessOf = (container: string) => replicas.accessOf(container);
   const links = new RemoteLinks({
     cluster,
     redact,
@@ -32,6 +42,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     onBug: (error) => host.bug(error),
     emit: (event) => host.emit(event),
     secretValue: (name) => secrets.replica.value(name),
+    replicaAccess: accessOf,
     bundle: async (sha512) => plugins.trust.bundle(sha512) ?? (await host.fetchBundle(sha512)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     runTool: async (params, caller) => {
@@ -40,10 +51,19 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     },
   });
   relayRequests(links, deps);
-  const stopListening = host.events.listen({ event: () => undefined, changed: () => links.changed() });
+  const changed = (): void => {
+    links.changed();
+    replicas.changed();
+  };
+  const stopListening = host.events.listen({ event: () => undefined, changed });
+  const addressed = (effect: LinkEffect): LinkEffect =>
+    effect.type === "link-dial"
+      ? { ...effect, endpoint: reachableEndpoint(effect.endpoint, host.cib, config.nodes) }
+      : effect;
 
   return {
-    perform: (effect) => links.perform(effect),
+    perform: (effect) => links.perform(addressed(effect)),
+    containerParameters: (call) => containerParameters(call, { config, accessOf }),
     close() {
       stopListening();
       links.close();

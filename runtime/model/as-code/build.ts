@@ -146,11 +146,24 @@ function rawElement({ name, attributes, children }: RawElement, agents: Agents, 
   const built = needsId(name, given) ? `${owner}-${label}` : undefined;
   const own = id ?? built ?? owner;
   const all = built === undefined ? given : { id: generatedId(built), ...given };
+  const around = surroundingOf(
+    name,
+    children.filter((child) => child.kind === "element"),
+  );
   return element(
     name,
     all,
-    children.map((child) => inner(child, agents, own)),
+    children.map((child) => (child.kind === "element" ? inner(child, agents, own) : elementOf(child, agents, around))),
   );
+}
+
+/** The resource in a bundle gets the operations that it would in a clone. */
+export function surroundingOf(
+  name: string,
+  children: readonly Pick<RawElement, "attributes">[],
+): Collection["kind"] | undefined {
+  if (name !== "bundle") return undefined;
+  return children.some(({ attributes }) => Number(attributes["promoted-max"]) > 0) ? "promotable" : "clone";
 }
 
 function needsId(name: string, given: Readonly<Record<string, string>>): boolean {

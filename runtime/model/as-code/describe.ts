@@ -18,7 +18,14 @@ import { referencedIds } from "../records/agent-written.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
 import { parseIntervalMs } from "../values/duration.ts";
-import { type Agents, elementOf, type KnownAgent, parseConstraintElement, underOperationDefaults } from "./build.ts";
+import {
+  type Agents,
+  elementOf,
+  type KnownAgent,
+  parseConstraintElement,
+  surroundingOf,
+  underOperationDefaults,
+} from "./build.ts";
 import {
   type Alert,
   type ClusterDocument,
@@ -303,7 +310,7 @@ class Exporter {
       return [[name, literalOf(text)]];
     });
     const children = withoutComments(element.children).map((child) =>
-      isResource(child) ? this.part(child) : this.#element(child, needs),
+      isResource(child) ? this.part(child, surroundingOf(element.name, element.children)) : this.#element(child, needs),
     );
     return { kind: "element", name: element.name, attributes: Object.fromEntries(attributes), children };
   }

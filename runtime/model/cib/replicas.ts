@@ -3,6 +3,10 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { countOf } from "../values/score.ts";
 
+/** What the parameters of a container with a resource inside name. node/remote/replica-containers.ts replaces both. */
+export const PACEMAKER_DAEMON = "/usr/sbin/pacemaker-remoted";
+export const PACEMAKER_KEY_FILE = "/etc/pacemaker/authkey";
+
 const LAST_HOST_NUMBER = 254;
 
 export interface ReplicaHost {

@@ -51,6 +51,10 @@ export class Entitlements {
     return this.#placed.has(instance) || resourcesAllowedOn(this.#deps.cib(), this.#node).has(baseId(instance));
   }
 
+  isPlaced(instance: string): boolean {
+    return this.#placed.has(instance);
+  }
+
   coversSecret(name: string, instance: string): boolean {
     if (this.#placed.get(instance)?.has(name) === true) return true;
     if (!this.covers(instance)) return false;

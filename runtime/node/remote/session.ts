@@ -16,6 +16,7 @@ import type { DaemonMessage, OwnerMessage, RemoteAttribute } from "../../service
 import { type EntitlementDeps, Entitlements } from "./entitlements.ts";
 import type { LinkHandlers } from "./link.ts";
 import { attributeRefusal } from "./own-attributes.ts";
+import type { ReplicaContainersDeps } from "./replica-containers.ts";
 import { attributesOf, ViewPublisher } from "./view.ts";
 
 /** The daemon's own log has all of them. */
@@ -34,6 +35,7 @@ export interface SessionDeps extends EntitlementDeps {
   readonly cluster: ClusterView;
   readonly emit: (event: UntimedEvent) => void;
   readonly secretValue: (name: string) => Promise<string | undefined>;
+  readonly replicaAccess: ReplicaContainersDeps["accessOf"];
   readonly bundle: (sha512: string) => Promise<FetchedBundle>;
   readonly replaceRecord: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
   readonly runTool: (params: LinkParams<"tool">, caller: ToolCaller) => Promise<LinkResult<"tool">>;
@@ -159,6 +161,10 @@ export class RemoteSession {
         const secret = await secretValue(name);
         if (secret === undefined) throw new Error(`${secretReference(name)} has no value. Run "${setCommand(name)}".`);
         return { secret };
+      },
+      replica: async ({ resource }) => {
+        if (!this.#entitlements.isPlaced(resource)) this.#refuse("the key of a replica", resource);
+        return given({ access: await this.#deps.replicaAccess(resource) });
       },
       bundle: async ({ sha512 }) => {
         const bytes = await bundle(sha512);

@@ -21,6 +21,7 @@ import type { OcfName } from "../classes/installed-ocf-agents.ts";
 import { REMOTE_METADATA } from "../classes/remote-agent.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterProblem } from "./agent-schema.ts";
+import { checkBundle } from "./bundle-check.ts";
 import { checkDeprecations } from "./deprecation-check.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
@@ -43,11 +44,6 @@ export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
 const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
 const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 
-/** Elements that are parsed and planned with, but not implemented. */
-const UNSUPPORTED_ELEMENTS: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
-  bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
-};
-
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */
 export async function checkUse(
   configuration: Element,
@@ -62,11 +58,7 @@ export async function checkUse(
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
-  for (const [name, [severity, text]] of Object.entries(UNSUPPORTED_ELEMENTS)) {
-    for (const { element, place } of foundNamed(survey, name)) {
-      if (element.children.length > 0) problems.add(severity, "not-done", place, text);
-    }
-  }
+  for (const found of foundNamed(survey, "bundle")) await checkBundle(found, installed, problems);
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
     await checkPrimitive(found, cib, { lookup, installed, transport }, checking);
@@ -126,7 +118,9 @@ async function checkPrimitive(
       return;
     }
     if (agentClass === "ocf" && provider !== undefined) {
-      await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
+      // The agent of a bundle's resource is in the image.
+      if (place.parent?.name !== "bundle")
+        await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
       return;
     }
     const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);

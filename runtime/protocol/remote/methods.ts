@@ -53,6 +53,13 @@ const METHODS = {
     result: { isReplaced: Type.Boolean() },
   },
   secret: { params: { name: id, resource }, result: { secret: Type.String() } },
+  /** What the daemon in a replica's container needs. Absent if the resource is no such container. */
+  replica: {
+    params: { resource },
+    result: {
+      access: Type.Optional(Type.Object({ node: Type.String(), port: Type.Integer(), key: Type.String() }, closed)),
+    },
+  },
   bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) } },
   /** One of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself, and names those that are `pending`. */
   tool: {

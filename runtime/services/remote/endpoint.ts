@@ -1,7 +1,13 @@
 // Reads the address of a remote node's daemon from the parameters of its connection.
 
-import { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { DEFAULT_REMOTE_PORT, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { RemoteEndpoint } from "./contract.ts";
+
+interface Member {
+  readonly name: string;
+  readonly links: readonly { readonly address: string }[];
+}
 
 const MAX_PORT = 65_535;
 
@@ -10,4 +16,14 @@ export function endpointOf(node: string, parameters: Readonly<Record<string, str
   const port = Number(parameters["port"] || DEFAULT_REMOTE_PORT);
   if (!Number.isInteger(port) || port < 1 || port > MAX_PORT) return undefined;
   return { node, server: parameters["server"] || parameters["addr"] || node, port };
+}
+
+/** A replica without an address of its own is reached at the node of its container, whose name need not resolve. */
+export function reachableEndpoint(endpoint: RemoteEndpoint, cib: Element, members: readonly Member[]): RemoteEndpoint {
+  const nodes = remoteNodes(cib);
+  const replica = nodes.get(endpoint.node);
+  if (replica?.kind !== "bundle" || replica.server !== undefined) return endpoint;
+
+  const member = members.find(({ name }) => name === endpoint.server);
+  return { ...endpoint, server: member?.links[0]?.address ?? nodes.get(endpoint.server)?.server ?? endpoint.server };
 }

@@ -3,22 +3,33 @@
 
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
+import { groupBy } from "../../../kernel/objects.ts";
 import { type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { remoteKeyRecords } from "../../../model/records/cluster-secrets.ts";
+import { topOf } from "../../../model/status/resources.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { activeResources } from "../../../services/controller/status/history.ts";
 import { isInMembership } from "../../../services/scheduler/observe/membership.ts";
 import { configuredPrimitives } from "../source/primitives.ts";
 import { blocking, difference, type Finding } from "../types.ts";
 
-/** Bundles are judged as resources. */
 function machinesOf(cib: Element): RemoteNode[] {
   return [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
 }
 
+/** A replica needs no step by hand: the next start of its container brings the right daemon. */
+function bundleFindings(cib: Element, problem: string, disable: string): Finding[] {
+  const replicas = [...remoteNodes(cib).values()].filter(({ kind }) => kind === "bundle");
+  return [...groupBy(replicas, switchOf)].flatMap(([bundle, nodes]) => {
+    if (nodes.every((node) => obstacleOf(cib, node) === undefined)) return [];
+    const text = `The bundle ${bundle} has a resource inside, and is not stopped. ${problem} Stop it first: ${disable} ${bundle}. Start it again afterwards.`;
+    return [blocking("remote-node-active", text)];
+  });
+}
+
 /** The resource that keeps the node down while it is disabled. */
-function switchOf({ name, host }: RemoteNode): string {
-  return host ?? name;
+function switchOf({ name, host, bundle }: RemoteNode): string {
+  return bundle ?? host ?? name;
 }
 
 /** Why the node may run services, now or before the handover is complete. */
@@ -28,14 +39,14 @@ function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
   if (active.length > 0) return `runs ${active.join(", ")}`;
   if (isInMembership(membership)) return "is connected";
 
-  const role = configuredPrimitives(cib)
-    .find((one) => one.id === switchOf(node))
-    ?.meta.get("target-role");
+  const resources = configuredPrimitives(cib).flatMap((one) => [one, topOf(one)]);
+  const role = resources.find((one) => one.id === switchOf(node))?.meta.get("target-role");
   return sameText(role, "Stopped") ? undefined : "may connect at any time";
 }
 
 export function remoteNodeFindings(cib: Element): Finding[] {
-  return machinesOf(cib).map((node) => {
+  const bundles = bundleFindings(cib, "Systole cannot speak to pacemaker-remoted.", "pcs resource disable");
+  const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;
     const start = kind === "guest" ? `start ${switchOf(node)}, ` : "";
     const steps = `Install the package systole on it in place of pacemaker-remoted, and disable the unit pacemaker_remote. After the migration, ${start}run "systole remote invite ${name}", and on ${name} the command that it prints.`;
@@ -45,10 +56,12 @@ export function remoteNodeFindings(cib: Element): Finding[] {
     const text = `The ${kind} node ${name} ${obstacle}. Systole cannot speak to pacemaker-remoted, and would start its services a second time. Move them away first: pcs resource disable ${switchOf(node)}. ${steps}`;
     return blocking("remote-node-active", text);
   });
+  return [...machines, ...bundles];
 }
 
 export function remoteNodeBackFindings(cib: Element): Finding[] {
-  return machinesOf(cib).map((node) => {
+  const problem = "Pacemaker cannot speak to its daemon, and needs pacemaker-remoted in the image.";
+  const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;
     const obstacle = obstacleOf(cib, node) ?? (remoteKeyRecords(cib).has(name) ? "still has its key" : undefined);
     if (obstacle === undefined) {
@@ -59,4 +72,5 @@ export function remoteNodeBackFindings(cib: Element): Finding[] {
     const text = `The ${kind} node ${name} ${obstacle}. Pacemaker cannot speak to its daemon, and would start its services a second time. Run "systole resource stop ${switchOf(node)}" and "systole remote revoke ${name}" first.`;
     return blocking("remote-node-active", text);
   });
+  return [...machines, ...bundleFindings(cib, problem, "systole resource stop")];
 }

@@ -2,11 +2,10 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flatMap } from "../../../kernel/objects.ts";
-import type { ReplicaHost } from "../../../model/cib/replicas.ts";
+import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE, type ReplicaHost } from "../../../model/cib/replicas.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 
 export const DEFAULT_CONTROL_PORT = "3121";
-const KEY_FILE = "/etc/pacemaker/authkey";
 const LOG_DIRECTORY = "/var/log";
 
 /** What all containers of a bundle have in common. */
@@ -39,7 +38,7 @@ export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Re
     reuse: "false",
     run_opts: runOptions(blueprint, host, mounts),
     mount_points: flatMap(mounts, ({ source, isPrivate }) => (isPrivate ? [source] : [])).join(","),
-    run_cmd: engine.attributes["run-command"] ?? (hasContent ? "/usr/sbin/pacemaker-remoted" : undefined),
+    run_cmd: engine.attributes["run-command"] ?? (hasContent ? PACEMAKER_DAEMON : undefined),
     monitor_cmd: "/bin/true",
   };
 }
@@ -75,7 +74,7 @@ function mountsOf({ bundle, hasContent }: Blueprint, host: ReplicaHost): Mount[]
   });
   if (!hasContent) return mounts;
 
-  const key = { source: KEY_FILE, target: KEY_FILE, isPrivate: false };
+  const key = { source: PACEMAKER_KEY_FILE, target: PACEMAKER_KEY_FILE, isPrivate: false };
   const logs = { source: `/var/log/pacemaker/bundles/${host.name}`, target: LOG_DIRECTORY, isPrivate: true };
   return mounts.some(({ target }) => target === LOG_DIRECTORY) ? [...mounts, key] : [...mounts, key, logs];
 }

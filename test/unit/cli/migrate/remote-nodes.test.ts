@@ -14,6 +14,8 @@ const meta = (values: Readonly<Record<string, string>>) =>
 const remote = (values = {}) => primitive("far", "ocf:pacemaker:remote", {}, meta(values));
 const guest = (values = {}) =>
   primitive("vm", "ocf:heartbeat:VirtualDomain", {}, meta({ "remote-node": "far", ...values }));
+const bundle = (values = {}, inside = primitive("web", "ocf:heartbeat:apache")) =>
+  `<bundle id="box">${meta(values)}<podman image="app"/><network control-port="3121"/>${inside}</bundle>`;
 
 const STARTED = `<lrm id="far"><lrm_resources><lrm_resource id="web" class="ocf" provider="heartbeat" type="apache">
   <lrm_rsc_op id="web_last_0" operation="start" call-id="3" rc-code="0" op-status="0" interval="0"/></lrm_resource></lrm_resources></lrm>`;
@@ -27,6 +29,7 @@ function surveyWith(resource: string, isConnected = false, history = "") {
 const BLOCKED = {
   "an enabled remote node": surveyWith(remote()),
   "a guest whose machine is enabled": surveyWith(guest()),
+  "an enabled bundle with a resource inside": surveyWith(bundle()),
   "a disabled remote node that is still connected": surveyWith(remote(STOPPED), true),
   "a lost remote node with a service": surveyWith(remote(STOPPED), false, STARTED),
 };
@@ -44,6 +47,11 @@ test("a node that is disabled and down is migrated, with the steps that remain",
     assert.deepEqual(blockers(conversion), []);
     assert.ok(differences(conversion).includes("remote-node"));
   }
+});
+
+test("a bundle is migrated if it is disabled, or has no resource inside", async () => {
+  for (const resource of [bundle(STOPPED), bundle({}, "")])
+    assert.deepEqual(blockers(await convert(surveyWith(resource))), []);
 });
 
 test("the way back needs the key to be revoked", () => {

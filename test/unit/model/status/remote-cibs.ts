@@ -13,6 +13,7 @@ export function pairs(kind: string, id: string, values: Readonly<Record<string, 
 const AGENTS: Readonly<Record<string, string>> = {
   power: 'class="stonith" type="fence_dummy"',
   "box-podman-0": 'class="ocf" provider="heartbeat" type="podman"',
+  "box-ip-192.0.2.20": 'class="ocf" provider="heartbeat" type="IPaddr2"',
 };
 
 function agent(id: string): string {

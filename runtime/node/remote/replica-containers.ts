@@ -1,0 +1,126 @@
+// Puts Systole's daemon into the containers of a bundle that has a resource inside.
+//
+// The scheduler gives a container the parameters that Pacemaker would, so that their digests agree. They are translated only here, below the start records.
+
+import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { given } from "../../kernel/objects.ts";
+import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE } from "../../model/cib/replicas.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { releaseFile } from "../../plugin-host/release.ts";
+import type { RemoteConfigFile } from "../../protocol/config-schema.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import type { MachineSettings } from "../config/config.ts";
+import { writeRemoteKey } from "./key-file.ts";
+
+/** Paths in a container. The package's postinst finds the releases in use by their path, so that of the host is kept below `host`. */
+const INSIDE = { host: "/.systole/host", replica: "/.systole/replica", state: "/.systole/state" } as const;
+const RUN_SCRIPT = "run";
+const CONFIG_FILE = "remote.json";
+const KEY_FILE = "remote.key";
+
+const KEY_MOUNT = ` -v ${PACEMAKER_KEY_FILE}:${PACEMAKER_KEY_FILE}`;
+/** The cluster stops a container after its resource, or to fence it. In neither case may the daemon wait for anything. */
+const DAEMON_OPTIONS = ["--entrypoint=/bin/sh", "--user=0", "--stop-signal=SIGKILL"];
+/** What `add-host=false` yields. Podman has no such option. */
+const HOSTS_ENTRY = / --hosts-entry=\S+/g;
+/** The agent hands its options to a shell. */
+const PLAIN_PATH = /^[\w@+./-]+$/;
+
+export interface ReplicaAccess {
+  readonly node: string;
+  readonly port: number;
+  /** In hexadecimal. */
+  readonly key: string;
+}
+
+export interface ReplicaContainersDeps {
+  readonly config: Pick<MachineSettings, "cluster" | "stateDirectory" | "sandbox" | "pluginSignatures">;
+  /** Undefined if this resource is not the container of a replica. */
+  readonly accessOf: (container: string) => Promise<ReplicaAccess | undefined>;
+}
+
+/** The parameters with which an OCF agent is called. Rejects if a replica cannot be given its key or its program. */
+export async function containerParameters(
+  { resource, verb, parameters }: AgentCall,
+  { config, accessOf }: ReplicaContainersDeps,
+): Promise<AgentCall["parameters"]> {
+  const { run_opts: written, run_cmd: command } = parameters;
+  if (resource.type !== "podman" || written === undefined) return parameters;
+
+  const options = written.replace(HOSTS_ENTRY, "");
+  const directory = join(config.stateDirectory, "replicas", encodeURIComponent(resource.id));
+  if (verb === "stop") rmSync(directory, { recursive: true, force: true });
+  const access = verb === "start" && options.includes(KEY_MOUNT) ? await accessOf(resource.id) : undefined;
+  if (access === undefined) return { ...parameters, run_opts: options };
+
+  const mounts = mountOptions(directory);
+  writeReplicaFiles(directory, access, config);
+
+  // The user's options come later, and so take precedence.
+  const runsDaemon = command === PACEMAKER_DAEMON;
+  const words = [...mounts, ...(runsDaemon ? DAEMON_OPTIONS : [])];
+  return {
+    ...parameters,
+    run_opts: options.replace(KEY_MOUNT, ` ${words.join(" ")}`),
+    ...(runsDaemon && { run_cmd: join(INSIDE.replica, RUN_SCRIPT) }),
+  };
+}
+
+function programFile(): string {
+  return releaseFile("dist/systole.mjs", "systole.mjs");
+}
+
+/** Node.js, the program and its dependencies. As a dependency of a project, the program has those beside it. */
+function installation(): string[] {
+  const root = resolve(programFile(), "../..");
+  const packages = /^.*?\/node_modules(?=\/)/.exec(root)?.[0];
+  const own = ["dist", "node_modules", "package.json"].map((name) => join(root, name)).filter((one) => existsSync(one));
+  return [process.execPath, ...(packages === undefined ? own : [packages])];
+}
+
+function mountOptions(directory: string): string[] {
+  const shared = installation();
+  const unusable = [...shared, directory].find((path) => !PLAIN_PATH.test(path));
+  if (unusable !== undefined)
+    throw new Error(`${unusable} cannot be mounted in a container. Use a path without spaces and special characters.`);
+
+  return [
+    ...shared.map((path) => `-v ${path}:${INSIDE.host}${path}:ro`),
+    `-v ${directory}:${INSIDE.replica}:ro`,
+    `--tmpfs=${INSIDE.state}:mode=700`,
+  ];
+}
+
+/** The replica judges plugins as strictly as its host. */
+function writeReplicaFiles(
+  directory: string,
+  { node, port, key }: ReplicaAccess,
+  { cluster, sandbox, pluginSignatures }: ReplicaContainersDeps["config"],
+): void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const write = (name: string, text: string | Uint8Array, mode = 0o600): string => {
+    writeFileAtomic(join(directory, name), text, { mode });
+    return name;
+  };
+
+  const keys = pluginSignatures.keys.map((trusted, index) =>
+    write(`signer-${index}.pem`, trusted.key.export({ type: "spki", format: "pem" })),
+  );
+  const file: RemoteConfigFile = {
+    cluster,
+    node,
+    listen: { port },
+    keyFile: KEY_FILE,
+    stateDirectory: INSIDE.state,
+    socket: join(INSIDE.state, "control.sock"),
+    sandbox: given({ requireSandbox: sandbox.requireSandbox, uid: sandbox.uid }),
+    pluginSignatures: { policy: pluginSignatures.policy, keys },
+  };
+  write(CONFIG_FILE, `${JSON.stringify(file, null, 2)}\n`);
+  writeRemoteKey(join(directory, KEY_FILE), Buffer.from(key, "hex"));
+
+  // An image of a Node.js application may set options for its own Node.js.
+  const daemon = `${INSIDE.host}${process.execPath} ${INSIDE.host}${programFile()} remote run ${join(INSIDE.replica, CONFIG_FILE)}`;
+  write(RUN_SCRIPT, `#!/bin/sh\nunset NODE_OPTIONS\nexec ${daemon}\n`, 0o700);
+}

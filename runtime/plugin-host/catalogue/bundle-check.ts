@@ -1,0 +1,28 @@
+// Finds the bundles that cannot run: those of another engine than Podman, and those whose agents are not installed.
+
+import { childNamed } from "../../kernel/cib/element.ts";
+import type { Problems } from "../../model/validate/problem.ts";
+import type { Found } from "../../model/validate/structure.ts";
+import type { OcfName } from "../classes/installed-ocf-agents.ts";
+
+const OTHER_ENGINES = { docker: "Docker", rkt: "rkt" };
+
+export async function checkBundle(
+  { element, place }: Found,
+  installed: (agent: OcfName) => Promise<object | string>,
+  problems: Problems,
+): Promise<void> {
+  for (const [name, title] of Object.entries(OTHER_ENGINES)) {
+    if (childNamed(element, name) === undefined) continue;
+    const text = `Bundles run only with Podman, not with ${title}. Replace <${name}> by <podman>, which has the same attributes.`;
+    problems.add("error", "not-done", place, text);
+  }
+  if (childNamed(element, "podman") === undefined) return;
+
+  const network = childNamed(element, "network")?.attributes ?? {};
+  const hasAddresses = network["ip-range-start"] !== undefined;
+  for (const type of hasAddresses ? ["podman", "IPaddr2"] : ["podman"]) {
+    const metadata = await installed({ provider: "heartbeat", type });
+    if (typeof metadata === "string") problems.add("warning", "plugin-missing", place, metadata);
+  }
+}

@@ -1,0 +1,57 @@
+// Tests the function `bundle` of a configuration file.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatXml } from "../../../../runtime/compat/xml.ts";
+import { bundle, cluster, type Part, resource } from "../../../../runtime/config/mod.ts";
+import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { type Agents, configurationOf } from "../../../../runtime/model/as-code/build.ts";
+import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
+import { readDocument } from "../../../../runtime/model/as-code/document.ts";
+import { fileText } from "../../../../runtime/model/as-code/text.ts";
+import { evaluate } from "./evaluate.ts";
+
+const agents: Agents = () => ({ timeouts: {} });
+
+function built(part: Part) {
+  const document = readDocument(JSON.parse(JSON.stringify(cluster({ resources: [part] }))));
+  return configurationOf(document, element("cib"), agents).configuration;
+}
+
+const DATABASE = bundle("db", {
+  image: "localhost/db:1",
+  replicas: 3,
+  promoted: 1,
+  firstAddress: "192.0.2.30",
+  ports: [5432, { port: 80, inside: 8080 }, { range: "7000-7010" }],
+  storage: [{ source: "/srv/db", target: "/data", perReplica: true }],
+  meta: { notify: true },
+  resource: resource("server", "ocf:lab:db"),
+});
+
+test("a bundle becomes Pacemaker's element, and its resource is monitored in both roles", () => {
+  const xml = formatXml(built(DATABASE));
+  for (const part of [
+    '<podman image="localhost/db:1" replicas="3" promoted-max="1"/>',
+    '<network ip-range-start="192.0.2.30">',
+    'port="80" internal-port="8080"',
+    'range="7000-7010"',
+    'source-dir-root="/srv/db" target-dir="/data"',
+    'name="notify" value="true"',
+    'role="Promoted"',
+  ])
+    assert.ok(xml.includes(part), `${part} in ${xml}`);
+});
+
+test("its export changes nothing when it is applied", () => {
+  const configuration = built(DATABASE);
+  const cib = element("cib", {}, [configuration]);
+  const file = evaluate(fileText(describeConfiguration(cib, agents), []));
+  assert.deepEqual(diffElements(configuration, configurationOf(file, cib, agents).configuration), []);
+});
+
+test("a misspelled option is refused", () => {
+  const options = { image: "localhost/db:1", replica: 3 };
+  assert.throws(() => bundle("db", options), /unknown key "replica"/);
+});
