@@ -140,7 +140,7 @@ class PacemakerCluster extends Contender {
     preparePacemaker(this.cluster.directory, this.switchFolder, this.cluster.nodes);
     await Promise.all(this.machines.map((machine) => this.power.boot(machine)));
     const file = join(this.cluster.directory, "configuration.xml");
-    writeFileSync(file, configuration(this.cluster.nodes, this.services, this.switchFolder, AGENTS));
+    writeFileSync(file, configuration(this.cluster.nodes, this.services, this.switchFolder, { agents: AGENTS }));
     const online = `until crm_mon -1 2>/dev/null | grep -q "Online: .* n1 n2 n3 "; do sleep 0.5; done`;
     await this.#run("bash", "-c", `${online}; cibadmin --replace --scope configuration --xml-file "$0"`, file);
   }

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { element } from "../../runtime/kernel/cib/element.ts";
 import { requires } from "../lab/requires.ts";
 import { Ledger } from "../soak/chaos/changes.ts";
+import { lostRecord } from "../soak/chaos/journal.ts";
 import { FAULT_KINDS, planRound } from "../soak/chaos/plan.ts";
 import { CHAOS } from "../soak/chaos/rig.ts";
 
@@ -67,8 +68,15 @@ test("an acknowledged change that is missing, stale or of unknown origin is dete
   assert.match(found(9, 8) ?? "", /change-0 has 9, which nobody has written/);
 });
 
+test("an acknowledged record that was overwritten is detected", () => {
+  const acknowledged = [7, 12].map((number) => ({ number, answer: "r1", atMs: 0 }));
+  assert.equal(lostRecord("7\n9\n12\n", acknowledged), undefined);
+  assert.match(lostRecord("7\n112\n", acknowledged) ?? "", /r1 has acknowledged record 12,/);
+});
+
 test("the same seed gives the same faults, and another seed different ones", () => {
-  const plan = (seed: number) => planRound({ seed, round: 1, machines: 5, lengthMs: 60_000, kinds: FAULT_KINDS });
+  const machines = { members: ["n1", "n2", "n3"], remotes: ["r1", "r2"] };
+  const plan = (seed: number) => planRound({ seed, round: 1, ...machines, lengthMs: 60_000, kinds: FAULT_KINDS });
   assert.deepEqual(plan(1), plan(1));
   assert.notDeepEqual(plan(1), plan(2));
   assert.ok(plan(1).every(({ atMs, forMs }) => atMs + forMs <= 60_000));

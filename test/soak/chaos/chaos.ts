@@ -8,12 +8,13 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { runInNamespaces } from "../../lab/namespaces.ts";
 import { requires } from "../../lab/requires.ts";
-import { FAULT_KINDS, type FaultKind, isFaultKind } from "./plan.ts";
+import { FAULT_KINDS, type FaultKind, isFaultKind, needsRemoteNode } from "./plan.ts";
 import { CHAOS } from "./rig.ts";
 
 /** Two nodes need an arbiter or a special rule, which is out of scope here. */
 const MIN_NODES = 3;
 const MAX_NODES = 9;
+const MAX_REMOTE_NODES = 9;
 
 /** Options of campaign.ts. */
 export interface CampaignOptions {
@@ -21,6 +22,7 @@ export interface CampaignOptions {
   readonly program: string;
   readonly minutes: number;
   readonly nodes: number;
+  readonly remotes: number;
   readonly seed: number;
   readonly firstRound: number;
   /** Busy loops that run throughout the campaign. */
@@ -35,7 +37,7 @@ export interface CampaignOptions {
 /** A campaign leaves this file in its directory if the output is to be kept. */
 export const TIMELINE_FILE = "story.txt";
 
-export const CHAOS_USAGE = `chaos [--minutes N] [--nodes N] [--seed N] [--loops N] [--round FIRST] [--faults ${FAULT_KINDS.slice(0, 2).join(",")},...] [--lying-fence] [--keep]`;
+export const CHAOS_USAGE = `chaos [--minutes N] [--nodes N] [--remotes N] [--seed N] [--loops N] [--round FIRST] [--faults ${FAULT_KINDS.slice(0, 2).join(",")},...] [--lying-fence] [--keep]`;
 
 /** Runs the campaign. Returns true if it found no violation. */
 export async function chaos(args: readonly string[], program: string): Promise<boolean> {
@@ -63,6 +65,7 @@ function readOptions(args: readonly string[]): Omit<CampaignOptions, "folder" | 
   const known = {
     minutes: text,
     nodes: text,
+    remotes: text,
     seed: text,
     loops: text,
     round: text,
@@ -72,12 +75,18 @@ function readOptions(args: readonly string[]): Omit<CampaignOptions, "folder" | 
   };
   try {
     const { values } = parseArgs({ args: [...args], options: known });
-    const kinds = values.faults?.split(",") ?? FAULT_KINDS;
+    const remotes = number("remotes", values.remotes ?? "0", 0, MAX_REMOTE_NODES);
+    const possible = FAULT_KINDS.filter((kind) => remotes > 0 || !needsRemoteNode(kind));
+    const kinds = values.faults?.split(",") ?? possible;
     const unknown = kinds.find((kind) => !isFaultKind(kind));
     if (unknown !== undefined) return `There is no fault "${unknown}". Those there are: ${FAULT_KINDS.join(", ")}.`;
+    const impossible = kinds.filter(isFaultKind).find((kind) => !possible.includes(kind));
+    if (impossible !== undefined) return `The fault "${impossible}" needs a remote node. Add --remotes 1.`;
+
     return {
       minutes: number("minutes", values.minutes ?? "5", 0, 10_000),
       nodes: number("nodes", values.nodes ?? "3", MIN_NODES, MAX_NODES),
+      remotes,
       seed: number("seed", values.seed ?? "1", 0, 2 ** 31),
       firstRound: number("round", values.round ?? "1", 1, 1_000_000),
       loops: number("loops", values.loops ?? "0", 0, 1_000),

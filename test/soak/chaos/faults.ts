@@ -3,25 +3,31 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../../runtime/cli/demo/operator.ts";
-import { connectApi } from "../../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
+import { ownerOf } from "../../../runtime/services/remote/node-state.ts";
+import type { ClusterNode } from "../../lab/cluster.ts";
 import type { Container } from "../../lab/machines/container.ts";
 import { LINKS, type Loss, type Network } from "../../lab/network.ts";
 import type { PowerSwitch } from "../../lab/power.ts";
-import type { Fault, FaultKind } from "./plan.ts";
+import type { Fault } from "./plan.ts";
 import { fillDisk, freeDisk } from "./rig.ts";
-import type { Services } from "./services.ts";
+import { JOURNAL, type Services } from "./services.ts";
 import type { Timeline } from "./story.ts";
 
 /** Restart delay, as under systemd with automatic restart. */
 const RESTART_MS = 1_000;
 /** Services that can be moved individually. */
-const MOVED = ["web", "mail", "files", "store"] as const;
+const MOVED = ["web", "mail", "files", "store", JOURNAL] as const;
+/** A member that takes longer is frozen, and the next one is asked. */
+const ANSWER_MS = 500;
 
 /** Dependencies for injecting faults. */
 export interface FaultDeps {
+  /** Those of the members and of the remote nodes. */
   readonly machines: readonly Container[];
+  readonly members: readonly ClusterNode[];
   readonly networks: Network;
   readonly power: PowerSwitch;
   readonly services: Services;
@@ -54,18 +60,20 @@ export class Faults {
 
   /** Injects a fault, and resolves when it is over. */
   async make(fault: Fault): Promise<void> {
-    const on = this.#deps.machines.filter(({ node }) => fault.on.includes(node.id));
+    const on = this.#deps.machines.filter(({ node }) => fault.on.includes(node.name));
     const [first] = on;
     switch (fault.kind) {
       case "kill-node":
       case "kill-all":
       case "stop-node":
       case "stop-all":
-        for (const [at, machine] of on.entries()) {
-          this.#restartMs.set(machine, (fault.forMs * (at + 1)) / on.length);
-          machine.signal(fault.kind.startsWith("kill") ? "SIGKILL" : "SIGTERM");
-        }
-        return;
+        return this.#restart(on, fault.kind.startsWith("kill") ? "SIGKILL" : "SIGTERM", fault.forMs);
+      case "restart-daemon":
+        return this.#restart(on, "SIGUSR2", fault.forMs);
+      case "kill-owner":
+      case "isolate-owner":
+      case "move-connection":
+        return this.#hitOwner(fault, first?.node.name ?? "");
       case "freeze-node":
         first?.signal("SIGSTOP");
         await wait(fault.forMs);
@@ -109,7 +117,7 @@ export class Faults {
         await this.#move(MOVED[Math.floor(fault.pick * MOVED.length)] ?? MOVED[0], first?.node.name ?? "");
         return;
       default:
-        await this.#cutNetwork(fault, fault.kind);
+        await this.#cutNetwork(fault);
     }
   }
 
@@ -123,6 +131,27 @@ export class Faults {
       networks.sieve(machine.node.id, []);
     }
     await Promise.all(machines.map((machine) => power.boot(machine)));
+  }
+
+  #restart(machines: readonly Container[], signal: NodeJS.Signals, withinMs: number): void {
+    for (const [at, machine] of machines.entries()) {
+      this.#restartMs.set(machine, (withinMs * (at + 1)) / machines.length);
+      machine.signal(signal);
+    }
+  }
+
+  async #hitOwner(fault: Fault, remote: string): Promise<void> {
+    const { members, story } = this.#deps;
+    const cib = await this.#askAnyMember((client) => client.call("cib-query", {}, { timeoutMs: ANSWER_MS }));
+    const owner = members.find(({ id }) => id === (cib && ownerOf(cib.element, remote))?.member);
+    story.note("soak", `the owner of ${remote} is ${owner?.name ?? "nobody"}`);
+    if (owner === undefined) return;
+
+    const others = members.filter((member) => member !== owner);
+    if (fault.kind === "move-connection")
+      await this.#move(remote, others[Math.floor(fault.pick * others.length)]?.name ?? "");
+    else if (fault.kind === "kill-owner") await this.make({ ...fault, kind: "kill-node", on: [owner.name] });
+    else await this.#cutNetwork({ ...fault, on: [owner.name] }, members);
   }
 
   async #cutPower(machine: Container, forMs: number): Promise<void> {
@@ -146,20 +175,30 @@ export class Faults {
   async #move(resource: string, node: string): Promise<void> {
     const constraint = element("rsc_location", { id: `wish-${resource}`, rsc: resource, node, score: "100" });
     const parent = [{ name: "configuration" }, { name: "constraints" }];
-    for (const { node: entry } of this.#deps.machines) {
+    await this.#askAnyMember(async (client) => {
+      await change(client, [{ edit: "put", parent, element: constraint }], "chaos");
+      this.#deps.story.note("soak", `${resource} is to be on ${node}, by ${client.hello.node}`);
+    });
+  }
+
+  /** The first answer; undefined if all members fail. */
+  async #askAnyMember<Answer>(ask: (client: Connection) => Promise<Answer>): Promise<Answer | undefined> {
+    for (const { socketPath } of this.#deps.members) {
       try {
-        const client = await connectApi(entry.socketPath, { timeoutMs: 500 });
-        await change(client, [{ edit: "put", parent, element: constraint }], "chaos").finally(() => client.close());
-        this.#deps.story.note("soak", `${resource} is to be on ${node}, by ${entry.name}`);
-        return;
+        const client = await connectApi(socketPath, { timeoutMs: ANSWER_MS });
+        return await ask(client).finally(() => client.close());
       } catch (error) {
         if (!(error instanceof SystoleError)) throw error;
       }
     }
+    return undefined;
   }
 
-  async #cutNetwork(fault: Fault, kind: FaultKind): Promise<void> {
-    this.#losses.set(fault, this.#lossesOf(fault, kind));
+  async #cutNetwork(
+    fault: Fault,
+    among: readonly ClusterNode[] = this.#deps.machines.map(({ node }) => node),
+  ): Promise<void> {
+    this.#losses.set(fault, this.#lossesOf(fault, among));
     this.#applyLosses();
     await wait(fault.forMs);
     this.#losses.delete(fault);
@@ -167,11 +206,13 @@ export class Faults {
   }
 
   /** The incoming packet losses of each machine. */
-  #lossesOf(fault: Fault, kind: FaultKind): ReadonlyMap<number, readonly Loss[]> {
-    const ids = this.#deps.machines.map(({ node }) => node.id);
-    const [first, second] = fault.on;
+  #lossesOf(fault: Fault, among: readonly ClusterNode[]): ReadonlyMap<number, readonly Loss[]> {
+    const { kind } = fault;
+    const ids = among.map(({ id }) => id);
+    const on = fault.on.map((name) => among.find((node) => node.name === name)?.id);
+    const [first, second] = on;
     const lost = (from: number, to: number): number => {
-      const apart = fault.on.includes(from) !== fault.on.includes(to);
+      const apart = on.includes(from) !== on.includes(to);
       if (kind === "loss") return fault.amount;
       if (kind === "one-way") return from === first && to === second ? 100 : 0;
       if (kind === "mute") return from === first ? 100 : 0;

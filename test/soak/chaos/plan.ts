@@ -9,18 +9,19 @@ export interface Fault {
   readonly atMs: number;
   /** Duration, or the delay before a restart. */
   readonly forMs: number;
-  /** Ids of the affected machines. For a partition, those on one side. */
-  readonly on: readonly number[];
+  /** Names of the affected machines. For a partition, those on one side. */
+  readonly on: readonly string[];
   /** A percentage or a count. */
   readonly amount: number;
-  /** Selects a service, as a fraction of the list. */
+  /** Selects a service or a member, as a fraction of the list. */
   readonly pick: number;
 }
 
 /** Distribution of a kind of fault: its weight, number of machines, duration and amount. */
 interface Kind {
   readonly weight: number;
-  readonly machines: "none" | "one" | "two" | "some" | "all";
+  /** `remote` is one remote node. The others are chosen among members and remote nodes alike. */
+  readonly machines: "none" | "one" | "two" | "some" | "all" | "remote";
   readonly forMs: readonly [number, number];
   readonly amount?: readonly [number, number];
   readonly says: string;
@@ -74,6 +75,26 @@ const KINDS = {
     forMs: [0, 4_000],
     says: "no power anywhere, each is back within {for}",
   },
+  "restart-daemon": {
+    weight: 3,
+    machines: "remote",
+    forMs: [0, 4_000],
+    says: "restart the daemon of {on} within {for}",
+  },
+  "isolate-remote": { weight: 3, machines: "remote", forMs: [500, 15_000], says: "cut {on} off for {for}" },
+  "kill-owner": {
+    weight: 3,
+    machines: "remote",
+    forMs: [0, 4_000],
+    says: "kill the owner of {on}, start it after {for}",
+  },
+  "isolate-owner": {
+    weight: 3,
+    machines: "remote",
+    forMs: [500, 15_000],
+    says: "the owner of {on} reaches only the remote nodes for {for}",
+  },
+  "move-connection": { weight: 4, machines: "remote", forMs: [0, 0], says: "the connection of {on} is to move" },
 } as const satisfies Readonly<Record<string, Kind>>;
 
 export type FaultKind = keyof typeof KINDS;
@@ -87,10 +108,15 @@ export function isFaultKind(word: string): word is FaultKind {
 
 export const FAULT_KINDS: readonly FaultKind[] = Object.keys(KINDS).filter(isFaultKind);
 
+export function needsRemoteNode(kind: FaultKind): boolean {
+  return KINDS[kind].machines === "remote";
+}
+
 export interface PlanOptions {
   readonly seed: number;
   readonly round: number;
-  readonly machines: number;
+  readonly members: readonly string[];
+  readonly remotes: readonly string[];
   readonly lengthMs: number;
   readonly kinds: readonly FaultKind[];
 }
@@ -104,7 +130,7 @@ export function planRound(options: PlanOptions): readonly Fault[] {
   for (let atMs = 0; atMs < options.lengthMs; atMs += Math.round(random.exponential(paceMs))) {
     const kind = random.pick(weighted);
     const { machines, forMs, amount = [0, 0] }: Kind = KINDS[kind];
-    const on = pickMachines(machines, options.machines, random);
+    const on = pickMachines(machines, options, random);
     const lasts = random.integer(...forMs);
     faults.push({
       kind,
@@ -121,15 +147,17 @@ export function planRound(options: PlanOptions): readonly Fault[] {
 /** Formats a fault for the log. */
 export function describeFault(fault: Fault): string {
   return KINDS[fault.kind].says
-    .replace("{on}", fault.on.map((id) => `n${id}`).join(", "))
+    .replace("{on}", fault.on.join(", "))
     .replace("{for}", `${(fault.forMs / 1000).toFixed(1)} s`)
     .replace("{amount}", `${fault.amount}`);
 }
 
-function pickMachines(which: Kind["machines"], count: number, random: Random): readonly number[] {
-  const all = Array.from({ length: count }, (_, at) => at + 1);
+function pickMachines(which: Kind["machines"], { members, remotes }: PlanOptions, random: Random): readonly string[] {
+  if (which === "remote") return [random.pick(remotes)];
+
+  const all = [...members, ...remotes];
   if (which === "all") return all;
   const shuffled = random.shuffled(all);
-  if (which === "some") return shuffled.slice(0, random.integer(1, count - 1)).sort((a, b) => a - b);
+  if (which === "some") return shuffled.slice(0, random.integer(1, all.length - 1)).sort();
   return shuffled.slice(0, { none: 0, one: 1, two: 2 }[which]);
 }

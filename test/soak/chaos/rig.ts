@@ -6,14 +6,17 @@ import { join } from "node:path";
 import { Cluster, type ClusterNode } from "../../lab/cluster.ts";
 import { runSync } from "../../lab/command.ts";
 import { type Container, containers } from "../../lab/machines/container.ts";
+import { RemoteNodes } from "../../lab/remote-nodes.ts";
 import type { Requirement } from "../../lab/requires.ts";
 
 export const CHAOS: readonly Requirement[] = [
   "namespaces",
-  { nft: "nftables", flock: "util-linux", hostname: "hostname" },
+  { nft: "nftables", flock: "util-linux", hostname: "hostname", perl: "perl-base" },
 ];
 
-export const diskOf = (node: ClusterNode): string => join(node.directory, "disk");
+const DISK = "disk";
+
+export const diskOf = (node: ClusterNode): string => join(node.directory, DISK);
 
 /** Starts no node. Call it in private namespaces, whose end is the only cleanup. */
 export async function createRig(directory: string, program: string, nodes: number): Promise<Cluster<Container>> {
@@ -24,11 +27,23 @@ export async function createRig(directory: string, program: string, nodes: numbe
   runSync([process.execPath, program, "plugin", "bundle", source, plugin]);
 
   for (const node of cluster.nodes) {
-    mkdirSync(diskOf(node));
-    runSync(["mount", "-t", "tmpfs", "-o", "size=48m,mode=700", "disk", diskOf(node)]);
+    mountDisk(node);
     cluster.configure(node, { plugins: [plugin], stateDirectory: join(diskOf(node), "state") });
   }
   return cluster;
+}
+
+/** Remote nodes on machines like those of the members. Starts none. */
+export async function addRemoteNodes(cluster: Cluster, count: number): Promise<RemoteNodes<Container>> {
+  const config = { stateDirectory: `${DISK}/state` };
+  const remotes = await RemoteNodes.create(cluster, { count, machines: containers, config });
+  for (const node of remotes.nodes) mountDisk(node);
+  return remotes;
+}
+
+function mountDisk(node: ClusterNode): void {
+  mkdirSync(diskOf(node));
+  runSync(["mount", "-t", "tmpfs", "-o", "size=48m,mode=700", "disk", diskOf(node)]);
 }
 
 export function fillDisk(node: ClusterNode): void {

@@ -11,6 +11,8 @@ import type { Container } from "../../lab/machines/container.ts";
 export const SERVICES = ["web", "mail", "files", "db", "shop"] as const;
 /** Runs once on every machine. */
 export const EVERYWHERE = "agent";
+/** The service that has a client (journal.ts). */
+export const JOURNAL = "journal";
 /** Ignores SIGTERM, so its stop lasts until it is killed. */
 const STUBBORN = "files";
 
@@ -48,6 +50,7 @@ export class Services {
     chmodSync(this.program, 0o755);
     // With a distinct name, a process can be found in /proc by reading only one file.
     for (const name of [...SERVICES, EVERYWHERE]) symlinkSync("/usr/bin/sleep", join(directory, name));
+    symlinkSync(join(import.meta.dirname, "journal.pl"), join(directory, JOURNAL));
   }
 
   /** The services' records since the last call. */
@@ -66,7 +69,7 @@ export class Services {
 
   /** The running instances. The scan is not atomic, so during a move a service may appear twice or not at all. */
   running(): Running[] {
-    const names: ReadonlySet<string> = new Set([...SERVICES, EVERYWHERE]);
+    const names: ReadonlySet<string> = new Set([...SERVICES, EVERYWHERE, JOURNAL]);
     return allPids().flatMap((pid) => {
       const name = procText(`${pid}/comm`)?.trim() ?? "";
       const machine = names.has(name) && this.#machines.find((candidate) => candidate.pids([pid]).length > 0);
@@ -101,12 +104,20 @@ export interface Agents {
 
 const OURS: Agents = { provider: "systole", device: "systole:machine-power" };
 
+export interface ConfigurationOptions {
+  readonly agents?: Agents;
+  /** Adds the journal, which prefers these nodes. */
+  readonly journalOn?: readonly ClusterNode[];
+  /** The elements of the remote nodes' connections. */
+  readonly connections?: string;
+}
+
 /** The cluster's configuration: a fence device, the services, and failures that expire automatically. */
 export function configuration(
   nodes: readonly ClusterNode[],
   services: Services,
   switchFolder: string,
-  { provider, device }: Agents = OURS,
+  { agents: { provider, device } = OURS, journalOn, connections = "" }: ConfigurationOptions = {},
 ): string {
   const service = (name: string): string =>
     `<primitive id="${name}" class="ocf" provider="${provider}" type="process"><instance_attributes id="${name}-p">${pair(name, "program", services.program)}${pair(name, "arguments", `${services.folder} ${name}`)}</instance_attributes><operations><op id="${name}-monitor" name="monitor" interval="2s" timeout="20s"/></operations></primitive>`;
@@ -114,6 +125,9 @@ export function configuration(
   const recheck = pair("options", "cluster-recheck-interval", "10s");
   const set = Object.entries(options).map(([name, value]) => pair("options", name, value));
   const [web, mail, files, db, shop] = SERVICES;
+  const preferences = (journalOn ?? []).map(
+    ({ name }) => `<rsc_location id="${JOURNAL}-on-${name}" rsc="${JOURNAL}" node="${name}" score="50"/>`,
+  );
   return `<configuration><crm_config><cluster_property_set id="options">${set.join("")}${recheck}</cluster_property_set></crm_config>
 <nodes>${nodes.map(({ id, name }) => `<node id="${id}" uname="${name}"/>`).join("")}</nodes>
 <resources>
@@ -121,6 +135,7 @@ export function configuration(
 ${[web, mail, files].map(service).join("\n")}
 <group id="store">${[db, shop].map(service).join("")}</group>
 <clone id="agents">${service(EVERYWHERE)}</clone>
-</resources><constraints/>
+${journalOn === undefined ? "" : service(JOURNAL)}${connections}
+</resources><constraints>${preferences.join("")}</constraints>
 <rsc_defaults><meta_attributes id="defaults">${pair("defaults", "failure-timeout", "15s")}</meta_attributes></rsc_defaults></configuration>`;
 }
