@@ -100,6 +100,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "the gap for a client when nginx is killed, or the service cable is pulled; Pacemaker and keepalived beside it [--runs N] [--settle S] [--alone]",
     run: async (options) => (await import("./recovery.ts")).benchRecovery(options),
   },
+  remote: {
+    summary:
+      "idle traffic, memory and failover by the number of remote nodes, real and simulated [--nodes N,N] [--simulated N,N] [--seconds N] [--runs N]",
+    run: async (options) => (await import("./remote/remote.ts")).benchRemote(options),
+  },
   scheduler: {
     summary:
       "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--passes N] [--no-growth]",

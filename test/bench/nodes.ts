@@ -2,7 +2,6 @@
 // and the membership and kernels of up to 64 in virtual time. Uses two links and the default timeouts.
 
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
@@ -17,6 +16,7 @@ import { MembershipNet } from "../sim/membership-net.ts";
 import { property, Cluster as SimulatedCluster } from "../unit/kernel/cluster.ts";
 import { changesPerSecond, WRITERS } from "./cib.ts";
 import { numberOption, numbersOption } from "./options.ts";
+import { sentBytes } from "./processes.ts";
 import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 
 const DEFAULT_SECONDS = 5;
@@ -29,12 +29,8 @@ const HEADER_BYTES = 42;
 /** Extra bytes of a real incarnation number, which comes from the clock, over a simulated one. */
 const INCARNATION_BYTES = 8;
 
-/** Total bytes sent, from the interface counters. */
-function sentBytes(members: readonly Member[]): number {
-  const lines = members.flatMap(({ client }) => readFileSync(`/proc/${client.hello.pid}/net/dev`, "utf8").split("\n"));
-  return lines
-    .filter((line) => line.includes("link"))
-    .reduce((sum, line) => sum + Number(line.trim().split(/[:\s]+/)[9]), 0);
+function sentByAll(members: readonly Member[]): number {
+  return members.reduce((sum, { client }) => sum + sentBytes(client.hello.pid), 0);
 }
 
 async function measure(
@@ -47,11 +43,11 @@ async function measure(
   await change(client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
   const clients = members.map((member) => member.client);
   await changesPerSecond(clients, phaseSeconds);
-  const [beganMs, began] = [performance.now(), sentBytes(members)];
+  const [beganMs, began] = [performance.now(), sentByAll(members)];
   const rate = await changesPerSecond(clients, phaseSeconds);
-  const [seconds, between] = [(performance.now() - beganMs) / 1_000, sentBytes(members)];
+  const [seconds, between] = [(performance.now() - beganMs) / 1_000, sentByAll(members)];
   await wait(phaseSeconds * 1_000);
-  const idle = (sentBytes(members) - between) / phaseSeconds;
+  const idle = (sentByAll(members) - between) / phaseSeconds;
   const each = ((between - began) / seconds - idle) / rate;
   const viewMs = await new Promise<number>((resolve, reject) => {
     let silentMs = Number.NaN;

@@ -1,4 +1,4 @@
-// Reads the CPU time and memory of processes from /proc.
+// Reads the CPU time, memory and traffic of processes from /proc.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { systemCode } from "../../runtime/os/errors.ts";
@@ -42,4 +42,12 @@ export function cpuTimeMs(pid: number | undefined): number {
 export function proportionalMebibytes(pid: number): number {
   const text = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
   return Number(/^Pss:\s+(\d+) kB$/m.exec(text)?.[1] ?? "NaN") / 1024;
+}
+
+/** What the lab's links have sent from the network namespace of a process, with all headers. */
+export function sentBytes(pid: number): number {
+  const lines = readFileSync(`/proc/${pid}/net/dev`, "utf8").split("\n");
+  return lines
+    .filter((line) => line.includes("link"))
+    .reduce((sum, line) => sum + Number(line.trim().split(/[:\s]+/)[9]), 0);
 }

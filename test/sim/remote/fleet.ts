@@ -1,6 +1,6 @@
 // A quiet cluster of three members and many remote nodes with one service each, for measurements.
 
-import { element } from "../../../runtime/kernel/cib/element.ts";
+import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import type { DaemonMessage, OwnerMessage } from "../../../runtime/services/remote/contract.ts";
@@ -16,6 +16,8 @@ import { connection, dummy } from "./configuration.ts";
 import { drawRemotes, type RemoteDials, remoteNames } from "./dials.ts";
 
 const MEMBERS = 3;
+/** Runs on the first remote node, or else on the second. */
+const MOVING = "moving";
 const STEP_MS = 1_000;
 /** In virtual time. */
 const START_BOUND_MS = 600_000;
@@ -37,27 +39,41 @@ export class Fleet {
     const fleet = new Fleet(remoteNodes);
     const { world } = fleet;
     for (const node of [...world.members, ...world.remotes]) node.switchPower("on", "at the beginning");
-    await fleet.until(() => membersMissing(world));
+    await fleet.#until(() => membersMissing(world));
 
     let refusal: string | undefined;
     world.operators.submit("the configuration", fleet.#edits(), (outcome) => {
       if (outcome.outcome !== "done") refusal = outcome.reason;
     });
-    await fleet.until(() => {
+    await fleet.#until(() => {
       if (refusal !== undefined) throw new Error(refusal);
       const idle = world.remotes.filter((node) => node.state(serviceOn(node.name)) !== "running");
-      return idle.length === 0 ? membersMissing(world) : `${idle.length} services do not run`;
+      return idle.length === 0 ? fleet.#whyNotOn(0) : `${idle.length} services do not run`;
     });
+    await fleet.#settle();
     return fleet;
   }
 
   private constructor(nodes: number) {
     const random = new Random("fleet");
-    const plain = { hasGuest: false, silenceSeconds: 30, reconnectSeconds: 0, allowsMigration: true };
+    const plain = { hasGuest: false, silenceSeconds: 5, reconnectSeconds: 0, allowsMigration: true };
     this.#remotes = { ...drawRemotes(random.fork("remotes")), nodes, ...plain };
 
     const layer = { ...allLayers, makeCheckers: () => [] };
     this.world = new World(random, quietDials(random.fork("dials"), this.#remotes), layer, new Trace(undefined), {});
+  }
+
+  get cib(): Element {
+    const cib = this.world.members[0]?.life?.cib;
+    if (cib === undefined) throw new Error("The first member does not run.");
+    return cib;
+  }
+
+  /** Cuts the first remote node off. Resolves when the second has taken over from it. */
+  async failOver(): Promise<void> {
+    const { network, members, remotes } = this.world;
+    network.partition([members.map(({ id }) => id), remotes.slice(0, 1).map(({ id }) => id)]);
+    await this.#until(() => this.#whyNotOn(1));
   }
 
   /** Lets virtual time pass, and counts what is sent in it. */
@@ -76,8 +92,21 @@ export class Fleet {
     return { linkMessages, linkBytes, datagrams: network.sent - sentBefore };
   }
 
+  #whyNotOn(index: number): string | undefined {
+    return this.world.remotes[index]?.state(MOVING) === "running" ? undefined : `${MOVING} does not run on its node`;
+  }
+
+  async #settle(): Promise<void> {
+    let last: Element | undefined;
+    await this.#until(() => {
+      const isChanged = last !== this.cib;
+      last = this.cib;
+      return isChanged ? "the CIB keeps changing" : membersMissing(this.world);
+    });
+  }
+
   /** Lets virtual time pass until nothing is missing. */
-  async until(whatIsMissing: () => string | undefined): Promise<void> {
+  async #until(whatIsMissing: () => string | undefined): Promise<void> {
     const { world } = this;
     const endMs = world.nowMs + START_BOUND_MS;
     for (let missing = whatIsMissing(); missing !== undefined; missing = whatIsMissing()) {
@@ -89,25 +118,29 @@ export class Fleet {
 
   /** A service is probed only on its node. Otherwise the status would grow with the square of the nodes. */
   #edits(): CibEdit[] {
-    const put = (parent: typeof RESOURCES, content: ReturnType<typeof element>): CibEdit => ({
+    const put = (parent: typeof RESOURCES, content: Element): CibEdit => ({
       edit: "put",
       parent,
       element: content,
     });
-    const perNode = remoteNames(this.#remotes).flatMap((node) => {
-      const rsc = serviceOn(node);
-      const place = { id: `${rsc}-place`, rsc, node, score: "INFINITY", "resource-discovery": "exclusive" };
-      return [
+    const place = (rsc: string, node: string, score: string): CibEdit =>
+      put(CONSTRAINTS, element("rsc_location", { id: `${rsc}-on-${node}`, rsc, node, score, "resource-discovery": "exclusive" }));
+
+    const names = remoteNames(this.#remotes);
+    return [
+      put(RESOURCES, fenceDevice(this.world.dials)),
+      put(RESOURCES, dummy(MOVING)),
+      ...names.slice(0, 2).map((node, index) => place(MOVING, node, `${200 - 100 * index}`)),
+      ...names.flatMap((node) => [
         put(RESOURCES, connection(node, this.#remotes)),
-        put(RESOURCES, dummy(rsc)),
-        put(CONSTRAINTS, element("rsc_location", place)),
-      ];
-    });
-    return [put(RESOURCES, fenceDevice(this.world.dials)), ...perNode];
+        put(RESOURCES, dummy(serviceOn(node))),
+        place(serviceOn(node), node, "INFINITY"),
+      ]),
+    ];
   }
 }
 
-export function serviceOn(node: string): string {
+function serviceOn(node: string): string {
   return `service-${node}`;
 }
 
