@@ -6,7 +6,7 @@ import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
 import { CIB_LIMITS } from "../kernel/limits.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
-import { memberEntries } from "./cib/remote-nodes.ts";
+import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import type { Problem } from "./validate/problem.ts";
@@ -26,7 +26,7 @@ const HISTORY_BYTES = 700;
 const LARGE_FROM = 1_200;
 
 /** Undefined unless the change adds resources, and leads to more than `size` allows. */
-function excessOver(size: Size, next: Element, previous: Element, nodes: number) {
+function excessOver(size: Size, next: Element, previous: Element, members: number) {
   const configuration = childNamed(next, "configuration");
   const resources = childNamed(configuration, "resources");
   const before = configSection(previous, "resources");
@@ -35,42 +35,52 @@ function excessOver(size: Size, next: Element, previous: Element, nodes: number)
   if (count <= primitivesIn(before).length) return undefined;
   const mostWith = (histories: number) =>
     Math.min(size.primitives, Math.floor(size.bytes / (bytesOf(configuration) / count + histories * HISTORY_BYTES)));
-  if (count <= mostWith(1 + nodes)) return undefined;
-  const most = mostWith(1 + (probesEverywhere(next) ? nodes : 1));
-  return count <= most ? undefined : { count, most };
+
+  // Connections are probed only on members, and nothing is probed in a bundle but its own resource.
+  const remotes = [...remoteNodes(next).values()].filter(({ kind }) => kind !== "bundle");
+  const connections = remotes.filter(({ kind }) => kind === "remote").length;
+  const probes = members + remotes.length * (1 - connections / count);
+  if (count <= mostWith(1 + probes)) return undefined;
+
+  const most = mostWith(1 + (probesEverywhere(next) ? probes : 1));
+  return count <= most ? undefined : { count, most, nodes: members + remotes.length };
 }
 
 /** The error if a change adds more resources than fit. Existing resources are always accepted. */
-export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
-  const excess = excessOver(LIMIT, next, previous, nodes);
+export function overCapacity(next: Element, previous: Element, members: number): string | undefined {
+  const excess = excessOver(LIMIT, next, previous, members);
   if (excess === undefined) return undefined;
-  return `This change leads to ${excess.count} resources. A cluster of ${nodes} nodes can run ${excess.most} of this size. Move the others to a second cluster.`;
+  const remedy =
+    excess.nodes > members
+      ? "Limit their probes to their own nodes with resource-discovery=exclusive, or move the others to a second cluster."
+      : "Move the others to a second cluster.";
+  return `This change leads to ${excess.count} resources. A cluster of ${excess.nodes} nodes can run ${excess.most} of this size. ${remedy}`;
 }
 
 /** The warning if a change adds resources beyond the largest measured size. */
 export function aboveMeasuredSize(next: Element, previous: Element): string | undefined {
-  const nodes = Math.max(2, nodesIn(next));
-  const excess = excessOver(MEASURED, next, previous, nodes);
+  const excess = excessOver(MEASURED, next, previous, Math.max(2, membersIn(next)));
   if (excess === undefined) return undefined;
-  return `${excess.count} resources on ${nodes} nodes are more than Systole has been measured with (${excess.most} of this size). A busy node may be taken for hung and fenced. Raise "mainSilenceMs" on all nodes, and test a failover.`;
+  return `${excess.count} resources on ${excess.nodes} nodes are more than Systole has been measured with (${excess.most} of this size). A busy node may be taken for hung and fenced. Raise "mainSilenceMs" on all nodes, and test a failover.`;
 }
 
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */
 export function capacityProblems(cib: Element): Problem[] {
   const empty = element("cib");
-  const text = overCapacity(cib, empty, Math.max(2, nodesIn(cib))) ?? aboveMeasuredSize(cib, empty);
+  const text = overCapacity(cib, empty, Math.max(2, membersIn(cib))) ?? aboveMeasuredSize(cib, empty);
   const path = "/cib/configuration/resources";
   return text === undefined ? [] : [{ severity: "warning", code: "too-large", element: "resources", path, text }];
 }
 
-function nodesIn(cib: Element): number {
+function membersIn(cib: Element): number {
   return memberEntries(cib).length;
 }
 
 /** True if scheduling takes too long to block other work. */
 export function isLarge(cib: Element): boolean {
   const configuration = childNamed(cib, "configuration");
-  return primitivesIn(childNamed(configuration, "resources")).length * nodesIn(cib) >= LARGE_FROM;
+  const nodes = membersIn(cib) + remoteNodes(cib).size;
+  return primitivesIn(childNamed(configuration, "resources")).length * nodes >= LARGE_FROM;
 }
 
 /** Otherwise only the scheduler could predict the number of histories. */

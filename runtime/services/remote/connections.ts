@@ -1,12 +1,13 @@
 // The connections that this member owns. It is the agent `ocf:pacemaker:remote`: a start opens a session, a monitor reads its state, and a stop closes it.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { Machine } from "../../kernel/machine.ts";
+import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { ExecutorInput } from "../executor/contract.ts";
 import { OCF_GENERIC_ERROR, OCF_NOT_RUNNING, OCF_OK } from "../executor/ocf.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
+import { Deadlines } from "./deadlines.ts";
 import type { ConnectionsConfig, ConnectionsEffect, ConnectionsInput } from "./effects.ts";
 import { endpointOf } from "./endpoint.ts";
 import { EPOCH_META, type RemoteOrder } from "./messages.ts";
@@ -24,6 +25,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   readonly #config: ConnectionsConfig;
   /** By the name of the remote node, which is also the id of its connection. */
   readonly #sessions = new Map<string, RemoteSession>();
+  readonly #deadlines = new Deadlines();
   readonly #starts = new Map<string, { readonly callId: number; readonly untilMs: number }>();
   readonly #links = new Map<LinkId, string>();
   readonly #absent: AbsentNodes;
@@ -54,10 +56,9 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   }
 
   deadlineMs(): number | undefined {
-    let first = this.#absent.deadlineMs ?? Number.POSITIVE_INFINITY;
-    for (const { deadlineMs = first } of this.#sessions.values()) first = Math.min(first, deadlineMs);
-    for (const { untilMs } of this.#starts.values()) first = Math.min(first, untilMs);
-    return Number.isFinite(first) ? first : undefined;
+    let first = earliest(this.#absent.deadlineMs, this.#deadlines.firstMs);
+    for (const { untilMs } of this.#starts.values()) first = earliest(first, untilMs);
+    return first;
   }
 
   step(input: ConnectionsInput, nowMs: number): ConnectionsEffect[] {
@@ -93,7 +94,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         this.#forward(input);
         break;
       case "report-again":
-        for (const session of this.#sessions.values()) session.at(nowMs, () => session.report());
+        for (const remote of this.#sessions.keys()) this.#run(remote, (session) => session.report());
         break;
       case "cib":
         this.#cib = input.cib;
@@ -108,14 +109,23 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       if (untilMs <= nowMs)
         this.#close(remote, `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`);
     }
-    for (const session of this.#sessions.values()) {
-      if ((session.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) session.at(nowMs);
-    }
+    for (const remote of this.#deadlines.takeDue(nowMs)) this.#run(remote);
     this.#absent.wake(nowMs);
   }
 
+  /** The only way to run a session, because that moves its deadline, or even ends it. */
+  #run(remote: string, act?: (session: RemoteSession) => void): void {
+    this.#sessions.get(remote)?.at(this.#nowMs, act);
+    this.#deadlines.set(remote, this.#sessions.get(remote)?.deadlineMs);
+  }
+
+  #forget(remote: string): void {
+    this.#sessions.delete(remote);
+    this.#deadlines.set(remote, undefined);
+  }
+
   #forward(input: Extract<ExecutorInput, { type: "activation" | "wall-clock" }>): void {
-    for (const session of this.#sessions.values()) session.at(this.#nowMs, () => session.forward(input));
+    for (const remote of this.#sessions.keys()) this.#run(remote, (session) => session.forward(input));
   }
 
   #receive(input: LinkInput): void {
@@ -123,7 +133,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     if (input.type === "link-closed") this.#links.delete(input.link);
 
     if (remote === undefined) this.#absent.receive(input);
-    else this.#sessions.get(remote)?.at(this.#nowMs, (session) => session.receive(input));
+    else this.#run(remote, (session) => session.receive(input));
   }
 
   #order({ remote, epoch, order }: RemoteOrder): void {
@@ -131,13 +141,13 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     if (session?.epoch !== epoch) return;
 
     if (order.type === "release") this.#close(remote, "the coordinator has ended the connection");
-    else session.at(this.#nowMs, () => session.order(order));
+    else this.#run(remote, () => session.order(order));
   }
 
   #request({ remote, request }: Extract<ConnectionsInput, { type: "agent-request" }>): void {
     const session = this.#sessions.get(remote);
     if (session?.hasConnected === true && session.loss === undefined) {
-      session.at(this.#nowMs, () => session.forward({ type: "agent-request", request }));
+      this.#run(remote, () => session.forward({ type: "agent-request", request }));
       return;
     }
 
@@ -163,14 +173,14 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         return this.#start(call);
       case "monitor":
         if (session?.hasConnected !== true) return exit(OCF_NOT_RUNNING);
-        session.at(this.#nowMs, () => session.monitored(call));
+        this.#run(remote, () => session.monitored(call));
         return session.loss === undefined ? exit(OCF_OK) : exit(OCF_GENERIC_ERROR, session.loss);
       case "migrateTo":
         if (session !== undefined) session.isHandingOver = true;
         return exit(OCF_OK);
       case "stop":
         session?.close(true);
-        this.#sessions.delete(remote);
+        this.#forget(remote);
         return exit(OCF_OK);
       case "reload":
       case "notify":
@@ -195,7 +205,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     const session = this.#open(endpoint, epoch);
     this.#sessions.set(remote, session);
     this.#starts.set(remote, { callId: id, untilMs: this.#nowMs + Math.max(timeoutMs - START_RESERVE_MS, 1) });
-    session.at(this.#nowMs, () => session.forward({ type: "activation", allowed: this.#allowed }));
+    this.#run(remote, () => session.forward({ type: "activation", allowed: this.#allowed }));
     return undefined;
   }
 
@@ -220,7 +230,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   /** `reason` is that of a start in progress. */
   #close(remote: string, reason: string): void {
     this.#sessions.get(remote)?.close(false);
-    this.#sessions.delete(remote);
+    this.#forget(remote);
     this.#endStart(remote, exit(OCF_GENERIC_ERROR, reason));
   }
 

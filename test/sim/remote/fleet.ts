@@ -18,6 +18,8 @@ import { drawRemotes, type RemoteDials, remoteNames } from "./dials.ts";
 const MEMBERS = 3;
 /** Runs on the first remote node, or else on the second. */
 const MOVING = "moving";
+/** A real node plans a cluster of this size in its planner thread, and collects results meanwhile. */
+const PLAN_MS = 300;
 const STEP_MS = 1_000;
 /** In virtual time. */
 const START_BOUND_MS = 600_000;
@@ -147,13 +149,13 @@ function serviceOn(node: string): string {
 function quietDials(random: Random, remotes: RemoteDials): Dials {
   const {
     featureLevels: _older,
-    planAsideMs: _aside,
     alerts: _alerts,
     ...dials
   } = withoutFaults(drawDials(random, MEMBERS));
   return {
     ...dials,
     remotes,
+    planAsideMs: PLAN_MS,
     network: { ...dials.network, links: 1, duplicateRate: 0 },
     disk: { ...dials.disk, realStore: false },
     agents: { ...dials.agents, durationMs: 20 },

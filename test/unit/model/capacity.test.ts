@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { aboveMeasuredSize, capacityProblems, overCapacity } from "../../../runtime/model/capacity.ts";
+import { aboveMeasuredSize, capacityProblems, isLarge, overCapacity } from "../../../runtime/model/capacity.ts";
 
-function cib(count: number, constraints = "") {
+function cib(count: number, constraints = "", remotes = 0) {
   const primitives = Array.from({ length: count }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
-  const resources = `<resources><group id="g">${primitives.join("")}</group></resources>`;
+  const connections = Array.from(
+    { length: remotes },
+    (_, at) => `<primitive id="remote${at}" class="ocf" provider="pacemaker" type="remote"/>`,
+  );
+  const resources = `<resources><group id="g">${primitives.join("")}</group>${connections.join("")}</resources>`;
   return parseXml(`<cib><configuration>${resources}<constraints>${constraints}</constraints></configuration></cib>`);
 }
 
@@ -37,4 +41,13 @@ test("a cluster over its capacity can still be changed", () => {
 test("resources that are not probed everywhere use less capacity", () => {
   const location = `<rsc_location id="l" rsc="g" node="n1" score="1" resource-discovery="exclusive"/>`;
   assert.equal(overCapacity(cib(1_800, location), cib(0), 64), undefined);
+});
+
+test("remote nodes have histories too, except of each other's connections", () => {
+  assert.equal(overCapacity(cib(50, "", 1_000), cib(0), 3), undefined);
+  assert.match(overCapacity(cib(100, "", 1_000), cib(0), 3) ?? "", /1100 resources.* 1003 nodes.*resource-discovery/);
+});
+
+test("remote nodes make a cluster large", () => {
+  assert.deepEqual([isLarge(cib(10, "", 10)), isLarge(cib(10, "", 50))], [false, true]);
 });
