@@ -10,6 +10,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { connectApi } from "../../runtime/client/connection.ts";
 import { joinAsRemote } from "../../runtime/client/remote/join.ts";
 import { inviteRemoteNode } from "../../runtime/client/remote/nodes.ts";
 import { createSession } from "../../runtime/client/session.ts";
@@ -17,7 +18,7 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
 import { type Cluster, PROGRAM } from "./cluster.ts";
-import { attempt, outputOf } from "./command.ts";
+import { attempt, outputOf, WAIT_MS } from "./command.ts";
 import { pairs } from "./configuration.ts";
 import { type ClusterNode, type Environment, Machine, type Machines } from "./machine.ts";
 import { LINKS } from "./network.ts";
@@ -119,7 +120,8 @@ export class RemoteNodes<Kind extends Machine = Machine> {
 
   /** Gives a running daemon a new key, which enables its connection. */
   async join(node: ClusterNode, member: ClusterNode): Promise<void> {
-    const { token } = await inviteRemoteNode(createSession(this.#cluster.client(member), "test"), node.name);
+    const client = await connectApi(member.socketPath, { timeoutMs: WAIT_MS });
+    const { token } = await inviteRemoteNode(createSession(client, "test"), node.name).finally(() => client.close());
     if (this.#cluster.networks === undefined) {
       await joinAsRemote(token, { directory: node.directory, start: false });
       return;

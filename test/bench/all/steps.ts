@@ -28,6 +28,7 @@ export const STEPS: readonly Step[] = [
   { name: "web", options: "--pairs 0", expectedSeconds: 75, compares: false },
   { name: "sandbox", options: "--seconds 0", expectedSeconds: 25, compares: false },
   { name: "nodes", options: "--nodes 3,16 --seconds 1", expectedSeconds: 45, compares: false },
+  { name: "remote", options: "", expectedSeconds: 230, compares: false, isOnShippedNode: true },
   { name: "monitors", options: "--seconds 30", expectedSeconds: 82, compares: false },
   { name: "backends", options: "--rounds 1 --settle 3 --seconds 2", expectedSeconds: 65, compares: false },
 ];

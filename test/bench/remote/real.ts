@@ -14,7 +14,7 @@ import { RemoteNodes } from "../../lab/remote-nodes.ts";
 import { median } from "../figures.ts";
 import { memoryOf } from "../footprint-memory.ts";
 import { cpuTimeMs, sentBytes } from "../processes.ts";
-import { type Member, withCluster } from "../with-cluster.ts";
+import { type Member, raisePriority, withCluster } from "../with-cluster.ts";
 
 /** As `systole remote add` creates it. */
 const MONITOR = { interval: "10s", timeout: "5s" };
@@ -24,6 +24,9 @@ const CONFIG = { detectionTimeoutMs: 5_000, heartbeatIntervalMs: 200, persistTim
 const MOVING = "moving";
 const JOINS_AT_ONCE = 3;
 const SETTLE_MS = 3_000;
+
+/** `epochMs` is the beginning of the coordinator's step, and `receivedMs` is after its end. A plan may lie between them. */
+type ReceivedEvent = ClusterEvent & { readonly receivedMs: number };
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
@@ -36,7 +39,7 @@ class GrowingCluster {
   readonly #remotes: RemoteNodes;
   readonly #members: readonly Member[];
   readonly #coordinator: Member;
-  readonly #events: ClusterEvent[] = [];
+  readonly #events: ReceivedEvent[] = [];
   readonly #daemonPids: number[] = [];
 
   constructor(remotes: RemoteNodes, members: readonly [Member, ...Member[]]) {
@@ -47,7 +50,7 @@ class GrowingCluster {
 
   async begin(cluster: Cluster): Promise<void> {
     const { client } = this.#coordinator;
-    await client.subscribe(0, (push) => void (push.push === "event" && this.#events.push(push.event)));
+    await client.subscribe(0, (push) => void (push.push === "event" && this.#events.push({ ...push.event, receivedMs: Date.now() })));
     const element = parseXml(configuration(cluster, { resources: "" }));
     await change(client, [{ edit: "replace-configuration", element }], "add the fence device");
   }
@@ -102,6 +105,7 @@ class GrowingCluster {
     await this.#add([dummy(MOVING, "10s")], [location(MOVING, first.name, "200"), location(MOVING, second.name, "100")]);
     await this.#event(0, { code: "start-done", resource: MOVING, node: first.name });
 
+    raisePriority();
     const results: Record<string, number>[] = [];
     while (results.length < runs) results.push(await this.#failOver(first, second));
     const figures = Object.keys(results[0] ?? {}).map((name) => {
@@ -115,17 +119,16 @@ class GrowingCluster {
   async #failOver(lost: ClusterNode, next: ClusterNode): Promise<Record<string, number>> {
     await wait(SETTLE_MS);
     const since = this.#events.length;
-    const whenMs = async (pattern: EventPattern): Promise<number> => (await this.#event(since, pattern)).epochMs;
     await this.#remotes.machine(lost).freeze();
     const frozenMs = Date.now();
 
-    const startedMs = await whenMs({ code: "start-done", resource: MOVING, node: next.name });
-    const lostMs = await whenMs({ code: "remote-lost", node: lost.name });
-    const fencingMs = await whenMs({ code: "fence-begins", node: lost.name });
-    const fencedMs = await whenMs({ code: "fenced", node: lost.name });
+    const { receivedMs: startedMs } = await this.#event(since, { code: "start-done", resource: MOVING, node: next.name });
+    const { epochMs: lostMs } = await this.#event(since, { code: "remote-lost", node: lost.name });
+    const { receivedMs: fencingMs } = await this.#event(since, { code: "fence-begins", node: lost.name });
+    const { epochMs: fencedMs } = await this.#event(since, { code: "fenced", node: lost.name });
 
     await this.#remotes.start(lost);
-    await whenMs({ code: "start-done", resource: MOVING, node: lost.name });
+    await this.#event(since, { code: "start-done", resource: MOVING, node: lost.name });
     return {
       detection: lostMs - frozenMs,
       plan: fencingMs - lostMs,
@@ -151,7 +154,7 @@ class GrowingCluster {
     await change(this.#coordinator.client, edits, "add services");
   }
 
-  #event(since: number, pattern: EventPattern): Promise<ClusterEvent> {
+  #event(since: number, pattern: EventPattern): Promise<ReceivedEvent> {
     const find = () => this.#events.slice(since).find((event) => hasFields(event, pattern));
     return eventually(find, JSON.stringify(pattern), { state: () => this.#events.slice(-20).map(({ text }) => text) });
   }

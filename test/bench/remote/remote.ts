@@ -14,10 +14,10 @@ export async function benchRemote(options: readonly string[]): Promise<void> {
   const [real, simulated] = [sizes("nodes", [10, 25, 50]), sizes("simulated", [100, 300, 1_000])];
   if ([...real, ...simulated].includes(1)) throw new Error("A failover needs at least two remote nodes.");
 
-  if (real.length > 0) {
-    const lacking = requires("namespaces");
-    if (lacking) throw new Error(lacking);
-    await benchRealNodes(real, numberOption(options, "seconds", 10), numberOption(options, "runs", 3));
-  }
   await benchSimulatedNodes(simulated);
+  if (real.length === 0) return;
+
+  const lacking = requires("namespaces");
+  if (lacking) throw new Error(lacking);
+  await benchRealNodes(real, numberOption(options, "seconds", 10), numberOption(options, "runs", 3));
 }

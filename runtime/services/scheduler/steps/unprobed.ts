@@ -19,6 +19,7 @@ export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
     ({ subject }) => subject.service,
   );
 
+  const members = nodes.filter(({ kind }) => kind === "member");
   const unknowns: Unknown[] = [];
   for (const service of services) {
     for (const copies of historiesOf(service)) {
@@ -26,8 +27,9 @@ export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
       if (instance === undefined) continue;
 
       const known = knownNodes(cluster, copies);
-      const serviceLimits = limits.get(service) ?? NONE;
-      const open = nodes.filter((node) => !known[node.index] && couldRunOn(cluster, instance, node, serviceLimits));
+      const covering = limitsOf(instance, limits.get(service) ?? NONE);
+      const candidates = needsMember(instance) ? members : nodes;
+      const open = candidates.filter((node) => !known[node.index] && couldRunOn(cluster, instance, node, covering));
       if (open.length > 0) unknowns.push({ copies, nodes: open });
     }
   }
@@ -58,28 +60,38 @@ function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: re
   if (service.definition.kind === "bundle" && primitive.implicit === undefined) return link?.connection.row === row;
   if (link?.connection.service.definition.kind === "bundle") return false;
 
-  if (!isDiscovered(limits, instance, node)) return false;
+  if (!isDiscovered(limits, node)) return false;
   if (primitive.hostedBy !== undefined && primitive.connectsTo === undefined) return false;
   return suitsKind(instance, node);
 }
 
-/** Fence devices and connections need a member, and guests do not nest. */
+function needsMember({ primitive }: Instance): boolean {
+  return primitive.isFenceDevice || primitive.connectsTo !== undefined;
+}
+
+/** Guests do not nest. */
 function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
-  const { isFenceDevice, connectsTo, implicit, meta } = primitive;
+  const { implicit, meta } = primitive;
   if (kind === "member") return true;
-  if (isFenceDevice || connectsTo !== undefined) return false;
 
   const holdsGuest = implicit === "container" && row.instances.some((part) => part.primitive.implicit === "connection");
   return kind === "remote" || !(holdsGuest || meta.has("remote-node"));
 }
 
-/** resource-discovery: `never` hides a node, and `exclusive` hides all nodes that no such location names. */
-function isDiscovered(limits: readonly Location[], instance: Instance, node: Node): boolean {
+function limitsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
   // A bundle's locations are about its containers. Its connections may need another node.
-  if (limits.length === 0 || instance.primitive.implicit === "connection") return true;
+  if (limits.length === 0 || instance.primitive.implicit === "connection") return NONE;
+  return limits.filter(({ subject }) => subject.whole || subject.rows.some((row) => row.includes(instance)));
+}
 
-  const covering = limits.filter(({ subject }) => subject.whole || subject.rows.some((row) => row.includes(instance)));
-  const here = covering.filter(({ scores }) => scores.has(node));
-  if (here.some(({ discovery }) => discovery === "exclusive")) return true;
-  return here.length === 0 && !covering.some(({ discovery }) => discovery === "exclusive");
+/** resource-discovery: `never` hides a node, and `exclusive` hides all nodes that no such location names. */
+function isDiscovered(limits: readonly Location[], node: Node): boolean {
+  // A plain loop, because this runs for each resource on each node.
+  let isHidden = false;
+  for (const { discovery, scores } of limits) {
+    const isNamed = scores.has(node);
+    if (isNamed && discovery === "exclusive") return true;
+    isHidden ||= isNamed || discovery === "exclusive";
+  }
+  return !isHidden;
 }
