@@ -50,7 +50,10 @@ class GrowingCluster {
 
   async begin(cluster: Cluster): Promise<void> {
     const { client } = this.#coordinator;
-    await client.subscribe(0, (push) => void (push.push === "event" && this.#events.push({ ...push.event, receivedMs: Date.now() })));
+    await client.subscribe(
+      0,
+      (push) => void (push.push === "event" && this.#events.push({ ...push.event, receivedMs: Date.now() })),
+    );
     const element = parseXml(configuration(cluster, { resources: "" }));
     await change(client, [{ edit: "replace-configuration", element }], "add the fence device");
   }
@@ -102,7 +105,10 @@ class GrowingCluster {
   async measureFailovers(runs: number): Promise<string> {
     const [first, second] = this.#remotes.nodes;
     if (first === undefined || second === undefined) throw new Error("Two remote nodes are needed.");
-    await this.#add([dummy(MOVING, "10s")], [location(MOVING, first.name, "200"), location(MOVING, second.name, "100")]);
+    await this.#add(
+      [dummy(MOVING, "10s")],
+      [location(MOVING, first.name, "200"), location(MOVING, second.name, "100")],
+    );
     await this.#event(0, { code: "start-done", resource: MOVING, node: first.name });
 
     raisePriority();
@@ -122,7 +128,11 @@ class GrowingCluster {
     await this.#remotes.machine(lost).freeze();
     const frozenMs = Date.now();
 
-    const { receivedMs: startedMs } = await this.#event(since, { code: "start-done", resource: MOVING, node: next.name });
+    const { receivedMs: startedMs } = await this.#event(since, {
+      code: "start-done",
+      resource: MOVING,
+      node: next.name,
+    });
     const { epochMs: lostMs } = await this.#event(since, { code: "remote-lost", node: lost.name });
     const { receivedMs: fencingMs } = await this.#event(since, { code: "fence-begins", node: lost.name });
     const { epochMs: fencedMs } = await this.#event(since, { code: "fenced", node: lost.name });

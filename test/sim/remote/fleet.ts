@@ -126,7 +126,10 @@ export class Fleet {
       element: content,
     });
     const place = (rsc: string, node: string, score: string): CibEdit =>
-      put(CONSTRAINTS, element("rsc_location", { id: `${rsc}-on-${node}`, rsc, node, score, "resource-discovery": "exclusive" }));
+      put(
+        CONSTRAINTS,
+        element("rsc_location", { id: `${rsc}-on-${node}`, rsc, node, score, "resource-discovery": "exclusive" }),
+      );
 
     const names = remoteNames(this.#remotes);
     return [
@@ -147,11 +150,7 @@ function serviceOn(node: string): string {
 }
 
 function quietDials(random: Random, remotes: RemoteDials): Dials {
-  const {
-    featureLevels: _older,
-    alerts: _alerts,
-    ...dials
-  } = withoutFaults(drawDials(random, MEMBERS));
+  const { featureLevels: _older, alerts: _alerts, ...dials } = withoutFaults(drawDials(random, MEMBERS));
   return {
     ...dials,
     remotes,
