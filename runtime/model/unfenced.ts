@@ -4,6 +4,7 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf, propertyNames } from "./cib/properties.ts";
+import { remoteNodes } from "./cib/remote-nodes.ts";
 import {
   agentOf,
   type ConfiguredResource,
@@ -59,6 +60,12 @@ function ticketConstraints(cib: Element): string[] {
   return constraintsOf(cib).flatMap(({ name, attributes }) => (name === "rsc_ticket" ? (attributes["id"] ?? "") : []));
 }
 
+function connectedNodes(cib: Element): string[] {
+  return [...remoteNodes(cib).values()].map(({ kind, name, bundle }) =>
+    bundle === undefined ? `The ${kind} node ${name}` : `The primitive in the bundle ${bundle}`,
+  );
+}
+
 /**
  * What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the mode. What `previous` had in the same
  * mode is tolerated, so that it can be repaired step by step.
@@ -78,6 +85,10 @@ export function unfencedObstacle(cib: Element, previous?: Element): string | und
   const [ticket] = added(ticketConstraints);
   if (ticket !== undefined)
     return `The constraint "${ticket}" needs a ticket, and the unfenced mode cannot revoke one on a node that is cut off. Delete the constraint, or use fencing.`;
+
+  const [node] = added(connectedNodes);
+  if (node !== undefined)
+    return `${node} cannot be used in the unfenced mode: both sides of a partition would command it. Remove it, or use fencing.`;
 
   const stateful = mode === "forced" ? [] : added(statefulResources);
   if (stateful.length === 0) return undefined;

@@ -95,6 +95,16 @@ test("the mode refuses tickets and enabled fencing, also when forced", () => {
   assert.equal(refusal(cibOf(forced), cibOf({ ...forced, "stonith-enabled": "true" })), "unfenced-mode");
 });
 
+test("the mode refuses remote and guest nodes, at the switch and later, also when forced", () => {
+  const remote = '<primitive id="r1" class="ocf" provider="pacemaker" type="remote"/>';
+  const guest = primitive("vm", "dummy", set("meta_attributes", "m", { "remote-node": "g1" }));
+  const forced = { "systole-unfenced": "force" };
+  for (const resource of [remote, guest]) {
+    assert.equal(refusal(cibOf(forced), cibOf(forced, resource)), "unfenced-mode");
+    assert.equal(refusal(cibOf({}, resource), cibOf(forced, resource)), "unfenced-mode");
+  }
+});
+
 test("it begins only without older members, and ends only with all nodes", () => {
   assert.equal(refusal(cibOf({}), cibOf(ON), standingOf(6, 5)), "node-too-old");
   assert.equal(refusal(cibOf(ON), cibOf({}), standingOf(6)), "unfenced-mode");
