@@ -12,7 +12,7 @@ import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { withActivations } from "../model/records/activation.ts";
-import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
+import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
@@ -29,6 +29,7 @@ import { nodeState } from "./attributes/edits.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
+import { withUnusedNodes } from "./remote/first-key.ts";
 import { ISSUED_EPOCH, OWNER, remoteState, remoteStates } from "./remote/node-state.ts";
 
 export interface GuardConfig extends BugInjection {
@@ -40,7 +41,8 @@ export function guardChange(config: GuardConfig, change: ProposedChange): Elemen
   const { previous, next } = change;
   const isSame = childNamed(next, "configuration") === childNamed(previous, "configuration");
   const guarded = refusedStatus(config, previous, next) ?? (isSame ? next : guardConfiguration(config, change));
-  return typeof guarded === "string" ? { code: "protected", text: guarded } : guarded;
+  if (typeof guarded === "string") return { code: "protected", text: guarded };
+  return change.request.id.startsWith(SECRET_REQUEST) ? withUnusedNodes(previous, guarded) : guarded;
 }
 
 function guardConfiguration(
@@ -109,11 +111,12 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
   const ids = [
     ...[...listed, ...remoteStates(previous)].map(({ attributes }) => attributes["id"] ?? ""),
     ...(committedVoters(previous)?.keys() ?? []),
+    ...remoteKeyRecords(previous).keys(),
   ];
   for (const id of new Set(ids.map(String))) {
     if (mayChangeState(config, id, previous, next)) continue;
-    const name =
-      config.nodes.find((node) => `${node.id}` === id)?.name ?? (remoteState(previous, id) ? id : `node ${id}`);
+    const isRemote = remoteState(previous, id) !== undefined || remoteKeyRecords(previous).has(id);
+    const name = config.nodes.find((node) => `${node.id}` === id)?.name ?? (isRemote ? id : `node ${id}`);
     return `Only the cluster records whether ${name} is down and what still runs there. Start ${name}, or fence it: "systole fence ${name}".`;
   }
   return undefined;

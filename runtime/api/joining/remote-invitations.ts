@@ -30,7 +30,7 @@ import {
   SECRET_BYTES,
 } from "../../protocol/joining.ts";
 import { activeResources } from "../../services/controller/status/history.ts";
-import { ownerOf, remoteState } from "../../services/remote/node-state.ts";
+import { isConnected, isUnseen, ownerOf, remoteState } from "../../services/remote/node-state.ts";
 import { operatorEvent } from "../operator-actions.ts";
 import type { ApiHandlers } from "../server.ts";
 import type { JoinServer, Offer } from "./server.ts";
@@ -223,9 +223,12 @@ function refuseUnlessDown(cib: Element, node: string): void {
 
   const refusal = (text: string) => refused("needed", `The key was not revoked: ${node} ${text}`);
   const fence = `Run "systole fence ${node}", or make sure that it is off and run "systole fence confirm ${node}".`;
-  if (state?.attributes["in_ccm"] === "true")
+  if (isConnected(state))
     throw refusal(`is connected. Stop it first: systole resource stop ${configured?.host ?? node}`);
   if (active.length > 0) throw refusal(`may still run ${active.join(", ")}. ${fence}`);
-  if (state === undefined && configured?.kind === "remote" && fencingEnabled && startupFencing)
+  if (configured?.kind !== "remote" || !fencingEnabled) return;
+
+  if (state?.attributes["expected"] === "member") throw refusal(`is lost, and not fenced yet. ${fence}`);
+  if ((state === undefined || isUnseen(state)) && startupFencing)
     throw refusal(`has not been seen since the cluster started. ${fence}`);
 }

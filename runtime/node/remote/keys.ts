@@ -14,7 +14,7 @@ import { newKey } from "../config/key.ts";
 import type { SecretOperations } from "../secrets/operations.ts";
 import type { SecretReplica } from "../secrets/replica.ts";
 
-/** After `replaced`, an open link stays valid, because its loss would get the node fenced. After `revoked`, it must end. */
+/** After `replaced` and `revoked`, an open link must end. */
 export type KeyChange = "created" | "replaced" | "revoked";
 type KeyListener = (node: string, change: KeyChange) => void;
 

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { INCARNATION } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
 
 /** MEMBER.INCARNATION.EPOCH of the attached owner. */
@@ -50,6 +51,11 @@ export function isConnected(state: Element | undefined): boolean {
 /** It has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
 export function isUnseen({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
+}
+
+/** No daemon has been attached since the node was known to be empty, so it runs nothing. */
+export function isUnused({ attributes }: Element): boolean {
+  return ISSUED_EPOCH in attributes && "node_fenced" in attributes && !(INCARNATION in attributes);
 }
 
 /** The attribute of a member on which the start of this connection has failed. */

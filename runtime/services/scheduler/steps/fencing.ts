@@ -1,6 +1,7 @@
 // Fences: which nodes need one, and whether it can be carried out.
 
 import { awaitsKey } from "../../../model/records/remote-access.ts";
+import { isUnused } from "../../remote/node-state.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { factOn, stillResponds } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
@@ -52,8 +53,9 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   if (!fencingEnabled) return false;
 
   // A fence erases the node's history, so what is recorded as active has run since the last one.
-  // A node without a key cannot have been told to run anything.
-  const isClean = node.fenced || awaitsKey(cluster.definitions.configuration, node.name);
+  // A node that has no key, or has not been connected with its first, cannot have been told to run anything.
+  const isNew = awaitsKey(cluster.definitions.configuration, node.name) || (node.state && isUnused(node.state));
+  const isClean = node.fenced || isNew;
   if (isClean && cluster.instances.every(({ active }) => active.every((fact) => fact.node !== node))) return false;
   if (node.state === undefined && startupFencing) return true;
   if (connection.frozen !== undefined) return false;
