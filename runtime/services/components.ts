@@ -24,7 +24,7 @@ import { FenceRace } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { secretsTooNew, settingTooNew } from "./older-members.ts";
+import { tooNewForMembers } from "./older-members.ts";
 import { Connections } from "./remote/connections.ts";
 import type { ConnectionsConfig } from "./remote/effects.ts";
 import { RosterService } from "./roster/roster.ts";
@@ -141,9 +141,7 @@ export class Components {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
     const next = isOwn
       ? change.next
-      : (secretsTooNew(change, this.kernel.standing) ??
-        settingTooNew(change, this.kernel.standing) ??
-        guardChange(this.config, change));
+      : (tooNewForMembers(change, this.kernel.standing) ?? guardChange(this.config, change));
     if ("code" in next) return next;
     const guarded = { ...change, next };
     return refusedByUnfencedMode(guarded, this.kernel.standing) ?? this.tickets.admit(guarded, this.nowMs);

@@ -9,6 +9,7 @@ import { configSection } from "../model/cib/sections.ts";
 import { activatedSettings, withActivations } from "../model/records/activation.ts";
 import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
 import type { Operation } from "./operation.ts";
+import { REMOTE_FEATURE_LEVEL } from "./remote/messages.ts";
 import { refusedByUnfencedMode } from "./unfenced.ts";
 
 /** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
@@ -16,9 +17,6 @@ const SHARED_LIMITS_FEATURE_LEVEL = 6;
 
 /** First feature level that obeys the settings of model/records/activation.ts. */
 const ACTIVATION_FEATURE_LEVEL = 6;
-
-/** First feature level that runs remote nodes, guest nodes and bundles. */
-const REMOTE_FEATURE_LEVEL = 6;
 
 const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 
@@ -67,7 +65,7 @@ function remoteTooNew(
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
   const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < REMOTE_FEATURE_LEVEL) === true;
-  if (!hasOlder) return undefined;
+  if (!hasOlder || childNamed(previous, "configuration") === childNamed(next, "configuration")) return undefined;
 
   const known = new Set(remoteFeatures(previous));
   const added = remoteFeatures(next).find((feature) => !known.has(feature));
@@ -89,7 +87,7 @@ function remoteFeatures(cib: Element): string[] {
 }
 
 /** Refuses a new reference to a secret of the cluster while a member would take it for the password. */
-export function secretsTooNew(
+function secretsTooNew(
   { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
@@ -106,7 +104,7 @@ export function secretsTooNew(
 }
 
 /** Refuses a setting that a member would ignore as coordinator. One that is stored already stays dormant. */
-export function settingTooNew(
+function settingTooNew(
   { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {

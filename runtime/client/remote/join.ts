@@ -137,7 +137,7 @@ async function startDaemon(config: RemoteConfig, command: Command): Promise<stri
   return logFile;
 }
 
-/** The daemon reads its key for each connection, and open ones stay. Resolves with whether the node is online. */
+/** The daemon reads its key for each connection, and the owner dials again once the cluster has the new one. Resolves with whether the node is online. */
 async function replaceKey(token: Token, { keyFile, node }: RemoteConfig): Promise<boolean> {
   const [former, key] = [readRemoteKey(keyFile), newKey()];
   writeRemoteKey(keyFile, key);

@@ -10,7 +10,7 @@ const REPORT_INTERVAL_MS = 60_000;
 const DROP_EXPIRY_MS = 120_000;
 
 /** Why a datagram was dropped before the kernel saw it. */
-export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life";
+export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life" | "node-too-old";
 
 export interface DropNote {
   readonly code: DropCause;
@@ -115,6 +115,8 @@ export class PeerCounters {
         return `The node at ${where} speaks wire version ${head[1]}, and this release knows ${WIRE_VERSION} at most, so it stays out. Upgrade this node, or start the release of this one there.`;
       case "too-old":
         return `The node at ${where} speaks wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer knows, so it stays out. Upgrade it.`;
+      case "node-too-old":
+        return `The node at ${where} runs an older release, and this cluster uses remote nodes or ACLs, so it stays out. Upgrade it.`;
       case "not-systole":
         return `What sends from ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
       case "unknown-node":

@@ -52,6 +52,8 @@ export interface NetworkLink {
   watch(node: NodeId, incarnation: Incarnation): void;
   /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
   refuseBefore(node: NodeId, incarnation: Incarnation): void;
+  /** Drops the datagrams of peers below this feature level. */
+  requireLevel(level: number): void;
   watchdog(order: WatchdogOrder): void;
   /** The reply is the message `gone`. */
   leave(): void;
@@ -180,6 +182,10 @@ class Link implements NetworkLink {
 
   refuseBefore(node: NodeId, incarnation: Incarnation): void {
     this.#post({ type: "refuse-before", node, incarnation });
+  }
+
+  requireLevel(level: number): void {
+    this.#post({ type: "require-level", level });
   }
 
   watchdog(order: WatchdogOrder): void {

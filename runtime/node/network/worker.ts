@@ -64,6 +64,7 @@ class NetworkThread {
   readonly #heard = new HeardRoutes(start.timing.detectionTimeoutMs, (routes) =>
     post({ type: "roster", report: "routes", routes }),
   );
+  #requiredLevel = start.requiredLevel ?? 0;
   readonly #levels = new Map<number, number>();
   readonly #outsiders = new Outsiders({
     incarnation: start.incarnation,
@@ -164,8 +165,8 @@ class NetworkThread {
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
       return;
     }
-    if (typeof decrypted === "string") {
-      this.#drop(from, link, decrypted, encrypted, atMs);
+    if (typeof decrypted === "string" || decrypted.featureLevel < this.#requiredLevel) {
+      this.#drop(from, link, typeof decrypted === "string" ? decrypted : "node-too-old", encrypted, atMs);
       return;
     }
     const decoded = this.#codec.decode(decrypted);
@@ -212,6 +213,9 @@ class NetworkThread {
         break;
       case "refuse-before":
         this.#cipher.refuseBefore(message.node, message.incarnation);
+        break;
+      case "require-level":
+        this.#requiredLevel = message.level;
         break;
       case "watchdog":
         this.#configureWatchdog(message);

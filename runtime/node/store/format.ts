@@ -5,11 +5,13 @@
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
+import { requiredLevel } from "../../model/records/required-level.ts";
 import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 
-/** Written into each file. A store of a later version is left untouched. */
-export const STORE_VERSION = 1;
+/** The latest version. A store of a later one is left untouched. */
+export const STORE_VERSION = 2;
 const FORMAT = "systole-cib-store";
 
 /** The base of a log: a snapshot, an empty store, or a damaged one. */
@@ -64,8 +66,13 @@ export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[])
   return encoder.encode(JSON.stringify(value));
 }
 
-export function makeHeader(generation: number, base: LogBase): Uint8Array {
-  return encode({ format: FORMAT, version: STORE_VERSION, generation, base });
+/** The versions have one format. The second only keeps a release that must not run this configuration from starting with it. */
+export function storeVersionOf(document: Element): number {
+  return requiredLevel(document) > 0 ? STORE_VERSION : 1;
+}
+
+export function makeHeader(generation: number, base: LogBase, document: Element): Uint8Array {
+  return encode({ format: FORMAT, version: storeVersionOf(document), generation, base });
 }
 
 function parse(bytes: Uint8Array): unknown {

@@ -1,6 +1,6 @@
 // A node's durable store: a directory with a snapshot of the configuration and a write-ahead log.
 //
-// A batch of changes costs one write and one fdatasync. When the log is long, or a whole document arrives, a new generation starts: its log is created first,
+// A batch of changes costs one write and one fdatasync. When the log is long, a whole document arrives, or the version changes, a new generation starts: its log is created first,
 // then its snapshot appears atomically (written, synced, renamed, directory synced), and only then are the old files removed. After any crash, exactly one
 // generation is valid.
 // Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
@@ -24,7 +24,7 @@ import type {
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, inDirectory, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
-import { encode, type LogBase, makeHeader } from "./format.ts";
+import { encode, type LogBase, makeHeader, storeVersionOf } from "./format.ts";
 import { FIRST_SUM, makeFrame } from "./frames.ts";
 import { MARK, makeMark } from "./mark.ts";
 import { type Recovered, recover, replayRecords } from "./recover.ts";
@@ -171,14 +171,12 @@ class DirectoryStore implements Store {
 
   async #write(records: readonly StoreRecord[]): Promise<void> {
     const whole = records.find((record) => record.record === "whole");
-    if (whole !== undefined) {
-      await this.#keepDiscarded(whole.snapshot);
-      this.#remember(records);
-      await this.#rotate();
-      return;
-    }
-    await this.#append(encode(records));
+    if (whole !== undefined) await this.#keepDiscarded(whole.snapshot);
+
+    const version = storeVersionOf(this.#log.document);
     this.#remember(records);
+    if (whole !== undefined || storeVersionOf(this.#log.document) !== version) await this.#rotate();
+    else await this.#append(encode(records));
   }
 
   /** Durable before the replacement is. Only the operator deletes the file. */
@@ -227,7 +225,7 @@ class DirectoryStore implements Store {
     this.#file = file;
     this.#end = 0;
     this.#sum = FIRST_SUM;
-    await this.#append(makeHeader(this.#generation, base));
+    await this.#append(makeHeader(this.#generation, base, this.#log.document));
     await this.#files.syncDirectory(this.#directory);
   }
 
@@ -246,7 +244,7 @@ class DirectoryStore implements Store {
     this.#generation = old + 1;
     await this.#beginLog("snapshot");
     const name = `snapshot-${this.#generation}`;
-    const header = makeFrame(FIRST_SUM, makeHeader(this.#generation, "snapshot"));
+    const header = makeFrame(FIRST_SUM, makeHeader(this.#generation, "snapshot", this.#log.document));
     const body = makeFrame(header.sum, encode(snapshotOf(this.#log)));
     const file = await this.#files.open(this.#path(`${name}.tmp`), true);
     await file.write(header.bytes, 0);

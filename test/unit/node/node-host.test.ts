@@ -48,6 +48,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     },
     alive: () => {},
     refuseBefore: () => {},
+    requireLevel: () => {},
     submit: (messages) => void told.push(...messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`)),
     chain: () => told.push("chain"),
     exclude: (node) => told.push(`exclude ${node}`),

@@ -64,16 +64,25 @@ const NEW_NODES = {
   bundle: '<bundle id="box"><podman image="x"/></bundle>',
 };
 
+/** What becomes of a client's change that adds this resource. */
+function outcomeOf(featureLevel: number, xml: string): string | undefined {
+  const cluster = running(featureLevel);
+  const edits: CibEdit[] = [{ edit: "put", parent: RESOURCES, element: parseXml(xml) }];
+  cluster.input(2, { type: "change", request: { id: "add", who: "test", why: "test", edits } });
+  cluster.run(SETTLE_MS);
+
+  const answer = cluster.answers.get("add");
+  return answer?.outcome === "refused" ? answer.code : answer?.outcome;
+}
+
 for (const [title, xml] of Object.entries(NEW_NODES)) {
   test(`a new ${title} is refused beside an older node`, () => {
-    const [older, current] = [OLDER, FEATURE_LEVEL].map((level) => running(level).node(1).machine);
-    assert.ok(older && current);
+    const older = running(OLDER).node(1).machine;
     const edited = applyEdits(older.cib, [{ edit: "put", parent: RESOURCES, element: parseXml(xml) }]);
     assert.ok(edited.ok);
-    const change = { previous: older.cib, next: edited.cib };
 
-    assert.equal(tooNewForMembers(change, older.standing)?.code, "node-too-old");
-    assert.equal(tooNewForMembers(change, current.standing), undefined);
+    assert.equal(outcomeOf(OLDER, xml), "node-too-old");
+    assert.equal(outcomeOf(FEATURE_LEVEL, xml), "done");
     assert.equal(tooNewForMembers({ previous: edited.cib, next: edited.cib }, older.standing), undefined);
   });
 }

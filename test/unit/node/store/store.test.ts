@@ -10,8 +10,11 @@ import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, emptyCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
-import type { LogPosition, StoreRecord } from "../../../../runtime/kernel/messages.ts";
+import type { CibEdit, LogPosition, StoreRecord } from "../../../../runtime/kernel/messages.ts";
+import { activationEdit } from "../../../../runtime/model/records/activation.ts";
+import { remoteKeyName, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { realFiles, type StoreFiles } from "../../../../runtime/node/store/files.ts";
+import { STORE_VERSION } from "../../../../runtime/node/store/format.ts";
 import { MARK } from "../../../../runtime/node/store/mark.ts";
 import { openStore, type Store } from "../../../../runtime/node/store/store.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
@@ -47,10 +50,11 @@ function* recordSequence(): Generator<StoreRecord[], never> {
   }
 }
 
-function change(document: Element, index: number) {
+function change(document: Element, index: number, ...more: CibEdit[]) {
   const path = [{ name: "configuration" }, { name: "crm_config" }, { name: "nvpair", id: `p${index % 5}` }];
   const edited = applyEdits(document, [
     { edit: "set", path, attributes: { value: String(index), padding: "x".repeat(400) } },
+    ...more,
   ]);
   assert.ok(edited.ok);
   const version = versionOf(document);
@@ -261,12 +265,40 @@ test("a store of a later release is left alone", async () => {
   await write(store, recordSequence(), 3);
   await store.close();
   const { makeFrame, FIRST_SUM } = await import("../../../../runtime/node/store/frames.ts");
-  const header = { format: "systole-cib-store", version: 2, generation: 2, base: "snapshot" };
+  const header = { format: "systole-cib-store", version: STORE_VERSION + 1, generation: 2, base: "snapshot" };
   writeFileSync(join(directory, "snapshot-2"), makeFrame(FIRST_SUM, Buffer.from(JSON.stringify(header))).bytes);
   await assert.rejects(
     openStore(directory),
     (error) => error instanceof SystoleError && error.code === "store-version",
   );
+});
+
+test("the store has the second version exactly while its configuration excludes older releases", async () => {
+  const directory = join(root, "versions");
+  let document = durableDocument(emptyCib());
+  const versions = () =>
+    readdirSync(directory)
+      .filter((name) => name !== MARK)
+      .map((name) => /"version":(\d+)/.exec(readFileSync(join(directory, name), "latin1"))?.[1]);
+  const first = await openStore(directory);
+  await write(first, recordSequence(), 2);
+  await first.close();
+
+  const key = { revision: "0".repeat(32), changedEpochMs: 0 };
+  const steps = [
+    { version: "2", edit: () => secretRecordEdit(document, remoteKeyName("r1"), key) },
+    { version: "1", edit: () => secretRecordEdit(document, remoteKeyName("r1"), undefined) },
+    { version: "2", edit: () => activationEdit("enable-acl") },
+  ];
+  for (const [at, { version, edit }] of steps.entries()) {
+    const store = await openStore(directory);
+    assert.equal(store.initial.position.index, at);
+    const { entry, next } = change(document, at + 1, edit());
+    document = next;
+    await store.persist([{ record: "entry", entry }]);
+    assert.deepEqual(versions(), [version, version]);
+    await store.close();
+  }
 });
 
 test("a disk failure is reported with path and remedy, and no further write is accepted", async () => {
