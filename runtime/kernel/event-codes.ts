@@ -155,6 +155,7 @@ export const EVENT_CODES = [
   "fenced",
   "shared-disk",
   "switched-on",
+  "watchdog-expired",
   "watchdog-unfed",
   "watchdog-unusable",
   "watchdog-usable",

@@ -138,6 +138,7 @@ const machineSchema = Type.Pick(configSchema, [
   "trustedPlugins",
   "agentFolders",
   "agentEnvironment",
+  "watchdog",
   "audit",
   "sandbox",
   "pluginSignatures",

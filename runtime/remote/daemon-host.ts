@@ -18,6 +18,7 @@ import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../serv
 import { lockCib, type RemoteCluster } from "./cluster.ts";
 import type { Owner } from "./owner.ts";
 import type { OwnershipFile } from "./ownership-file.ts";
+import type { DaemonWatchdog } from "./watchdog.ts";
 
 export interface DaemonEnd {
   readonly code: number;
@@ -31,6 +32,7 @@ export interface DaemonHostDeps {
   readonly owner: Owner;
   readonly cluster: RemoteCluster;
   readonly ownershipFile: Pick<OwnershipFile, "save">;
+  readonly watchdog: DaemonWatchdog;
   readonly log: Log;
   readonly onBug: (error: unknown) => void;
   /** Called when the last link has closed after an exit. */
@@ -126,7 +128,7 @@ export class DaemonHost {
   }
 
   #perform(effect: DaemonEffect): void {
-    const { plugins, owner, cluster, ownershipFile, log, onBug } = this.#deps;
+    const { plugins, owner, cluster, ownershipFile, watchdog, log, onBug } = this.#deps;
     switch (effect.type) {
       case "link-send":
         this.#connections.get(effect.link)?.link.send(effect.message);
@@ -145,6 +147,15 @@ export class DaemonHost {
         saved.then((problem) => this.input({ type: "ownership-saved", epoch, ...given({ problem }) }), onBug);
         break;
       }
+      case "arm-watchdog":
+        this.input({ type: "watchdog-device", device: watchdog.arm(effect.timeoutMs) });
+        break;
+      case "feed-watchdog":
+        watchdog.feed();
+        break;
+      case "disarm-watchdog":
+        watchdog.disarm();
+        break;
       case "plugin-call":
         this.#call(effect).catch(onBug);
         break;

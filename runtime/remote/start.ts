@@ -2,6 +2,7 @@
 
 import { given } from "../kernel/objects.ts";
 import { pluginSettings } from "../node/config/plugin-settings.ts";
+import { refuseBeforeReset } from "../node/fencing/watchdog-device.ts";
 import { exitForBug } from "../node/node-process.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
 import { attributeRefusal } from "../node/remote/own-attributes.ts";
@@ -24,6 +25,7 @@ import { type DaemonEnd, DaemonHost, redactReason } from "./daemon-host.ts";
 import { Owner } from "./owner.ts";
 import { OwnershipFile } from "./ownership-file.ts";
 import { openToolSocket } from "./tool-socket.ts";
+import { DaemonWatchdog } from "./watchdog.ts";
 
 /** Anyone who reaches the port can cause a refusal. */
 const REFUSAL_LOG_INTERVAL_MS = 10_000;
@@ -60,6 +62,7 @@ export async function startDaemon(config: RemoteConfig, log: ProcessLog): Promis
   };
 
   try {
+    refuseBeforeReset(config.stateDirectory);
     return { ...(await assemble(config, log, directory.incarnation, closers)), close };
   } catch (error) {
     await close();
@@ -95,12 +98,16 @@ async function assemble(
     onEnd = resolve;
   });
   const onBug = (error: unknown) => exitForBug(log, error);
-  const host: DaemonHost = new DaemonHost({ node, machine, plugins, owner, cluster, ownershipFile, log, onBug, onEnd });
+  const watchdog = new DaemonWatchdog(config, log);
+  const deps = { node, machine, plugins, owner, cluster, ownershipFile, watchdog };
+  const host: DaemonHost = new DaemonHost({ ...deps, log, onBug, onEnd });
 
-  const describeState = (): string =>
-    host.member === undefined
-      ? `No member is connected on port ${config.listen.port}.`
-      : `${host.member} is connected.`;
+  const describeState = (): string => {
+    const { member } = host;
+    const connection =
+      member === undefined ? `No member is connected on port ${config.listen.port}.` : `${member} is connected.`;
+    return watchdog.problem === undefined ? connection : `${connection} ${watchdog.problem}`;
+  };
   closers.push(await serveTools(parts, describeState));
   closers.push(await listen(config, log, host));
 

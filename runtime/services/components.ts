@@ -92,7 +92,7 @@ export class Components {
     this.attributes = new Attributes({ self, nodes, runId, injectedBug });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, injectedBug };
-    this.watchdogs = new Watchdogs(own, this.kernel.cib);
+    this.watchdogs = new Watchdogs({ ...own, nextLinkId: () => this.connections.nextLinkId() }, this.kernel.cib);
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({

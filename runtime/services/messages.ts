@@ -11,7 +11,7 @@ import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome,
 import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
 import type { Diagnosis, ExecutorOrder, Operation, OperationResult, Recheck } from "./operation.ts";
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
-import type { RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
+import type { LeaseMessage, RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 import type { SaveTickets } from "./tickets/snapshot.ts";
@@ -20,6 +20,7 @@ export type ServiceMessage =
   | ExecutorOrder
   | RemoteOrder
   | RemoteReport
+  | LeaseMessage
   | { readonly type: "operation-result"; readonly result: OperationResult }
   /** Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never arrived. */
   | {

@@ -256,7 +256,7 @@ class ClusterNode implements NodeMachine {
       case "link-opened":
       case "link-message":
       case "link-closed":
-        this.#router.post({ part: "connections", input });
+        this.#router.post({ part: this.#router.watchdogs.ownsLink(input.link) ? "watchdogs" : "connections", input });
         break;
       case "planned":
         this.#router.post({ part: "controller", input });

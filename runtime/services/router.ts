@@ -392,9 +392,8 @@ export class Router extends Components {
 
   #fromWatchdogs(effect: WatchdogsEffect): void {
     switch (effect.type) {
-      case "watchdog":
-      case "slot-write":
-        this.#deps.emit(effect);
+      case "send":
+        this.#deps.send(effect.to, effect.message);
         break;
       case "change":
         this.#change("watchdogs", { ...effect, thisViewOnly: true });
@@ -411,6 +410,8 @@ export class Router extends Components {
       case "outcome":
         this.#deps.deviceOutcome(effect.id, effect.outcome);
         break;
+      default:
+        this.#deps.emit(effect);
     }
   }
 

@@ -68,6 +68,10 @@ export class ServiceMessages {
       case "reset":
         this.#router.post({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
         break;
+      case "lease-withhold":
+      case "lease-withheld":
+        this.#router.post({ part: "watchdogs", input: { ...message, from } });
+        break;
       case "attribute":
         this.#router.post({ part: "attributes", input: { ...message, type: "set", from } });
         break;

@@ -34,7 +34,7 @@ export class FakeWatchdog {
   readonly #timeoutMs: number;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(cluster: Cluster, node: ClusterNode, timeoutMs = TIMEOUT_MS) {
+  constructor(cluster: Pick<Cluster, "powerOff">, node: ClusterNode, timeoutMs = TIMEOUT_MS) {
     this.#timeoutMs = timeoutMs;
     // A real watchdog does not wait for a core, and the other nodes rely on that.
     setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });

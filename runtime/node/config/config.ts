@@ -318,7 +318,6 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
     alertFolders: config.alertFolders?.map(absolute) ?? ALERT_DIRECTORIES,
     fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_DIRECTORIES,
-    watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },
     ...given({ metrics: config.metrics }),
   };
@@ -340,6 +339,7 @@ export function machineSettings(config: MachineFile, file: string): MachineSetti
     trustedPlugins: config.trustedPlugins ?? [],
     agentFolders: config.agentFolders?.map(absolute) ?? AGENT_DIRECTORIES,
     agentEnvironment: config.agentEnvironment ?? {},
+    watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
     sandbox: {
       requireSandbox: sandbox.requireSandbox ?? false,

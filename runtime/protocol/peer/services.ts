@@ -232,6 +232,7 @@ const orderSchemas = [
 ] as const;
 
 const session = { remote: cibName, epoch: count };
+const leaseCall = { callId: count, viewNumber: count };
 
 const remoteSchemas = [
   Type.Object(
@@ -256,6 +257,8 @@ const remoteSchemas = [
   Type.Object({ type: Type.Literal("remote-lost"), ...session, reason: text }, closed),
   Type.Object({ type: Type.Literal("remote-rebooted"), ...session }, closed),
   Type.Object({ type: Type.Literal("remote-answers"), ...session }, closed),
+  Type.Object({ type: Type.Literal("lease-withhold"), ...leaseCall, remote: cibName, forMs: count }, closed),
+  Type.Object({ type: Type.Literal("lease-withheld"), ...leaseCall }, closed),
 ] as const;
 
 export const serviceMessageSchemas = [

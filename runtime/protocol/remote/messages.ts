@@ -86,14 +86,27 @@ const outcomeSchema = Type.Union([
   outcome("unknown", { reason: text }),
 ]);
 
+/** Longer than any driver allows. It bounds the search for a time that is long enough. */
+const MAX_WATCHDOG_TIMEOUT_MS = 86_400_000;
+
+const deviceSchema = Type.Union([
+  Type.Object({ timeoutMs: Type.Number({ minimum: 0, maximum: MAX_WATCHDOG_TIMEOUT_MS }) }, closed),
+  Type.Object({ problem: text }, closed),
+]);
+
 const ownerMachineSchemas = [
   message("attach", { epoch: count, owner: id, pingIntervalMs: milliseconds }),
-  message("call", { call: callSchema, operation: Type.Optional(operationSchema) }),
+  message("call", { call: callSchema, operation: Type.Optional(operationSchema), needsLease: onlyTrue }),
   message("abort", { id: count, why: Type.String() }),
   message("noted", { resource: cibName, transitionKey: id }),
   message("pong", { pingIntervalMs: milliseconds }),
   message("keep-services", {}),
   message("detach", {}),
+  message("lease-offer", {}),
+  message("lease-grant", { requestedMs: milliseconds, leaseMs: milliseconds }),
+  message("watchdog-arm", { timeoutMs: milliseconds }),
+  message("watchdog-disarm", {}),
+  message("watchdog-reset", {}),
 ] as const;
 
 const daemonMachineSchemas = [
@@ -109,6 +122,14 @@ const daemonMachineSchemas = [
   message("attribute", { name: id, value: Type.Union([value, Type.Null()]), dampeningMs: milliseconds }),
   message("recheck", { resource: instance, afterMs: milliseconds, isEvent: Type.Optional(Type.Boolean()) }),
   message("diagnosis", { callId: count, text }),
+  message("deferred", { id: count }),
+  message("lease-request", {
+    requestedMs: milliseconds,
+    orderedTimeoutMs: milliseconds,
+    device: Type.Optional(deviceSchema),
+    leaseMs: milliseconds,
+    isLeaving: Type.Boolean(),
+  }),
   message("ping", {}),
   message("leaving", {}),
   message("restarting", {}),

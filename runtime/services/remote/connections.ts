@@ -41,7 +41,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     this.#cib = cib;
     this.#absent = new AbsentNodes({
       self: config.self,
-      nextLinkId: () => this.#nextLinkId(),
+      nextLinkId: () => this.nextLinkId(),
       emit: (effect) => this.#emit(effect),
     });
   }
@@ -217,7 +217,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       cib: () => this.#cib,
       epochOffsetMs: () => this.#epochOffsetMs,
       register: () => {
-        const link = this.#nextLinkId();
+        const link = this.nextLinkId();
         this.#links.set(link, remote);
         return link;
       },
@@ -249,7 +249,8 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     this.#effects.push(effect);
   }
 
-  #nextLinkId(): LinkId {
+  /** Also for the lease links of this member. */
+  nextLinkId(): LinkId {
     this.#lastLinkId += 1;
     return this.#lastLinkId;
   }

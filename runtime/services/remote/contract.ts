@@ -5,8 +5,10 @@
 import type { EventCoding } from "../../kernel/event-codes.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
 import type { Diagnosis, Operation, Recheck } from "../operation.ts";
+import type { LeaseOrder, LeaseRequest, WatchdogDeviceEffect } from "./lease-contract.ts";
 
 export { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";
 
@@ -17,7 +19,13 @@ export type OwnerMessage =
   /** The first message. A higher epoch than the daemon's takes the node over, and the same epoch resumes. */
   | { readonly type: "attach"; readonly epoch: number; readonly owner: string; readonly pingIntervalMs: number }
   /** Repeated after a reconnection until its outcome arrives. `operation`: the call changes the resource's state for it. */
-  | { readonly type: "call"; readonly call: AgentCall; readonly operation?: Operation }
+  | {
+      readonly type: "call";
+      readonly call: AgentCall;
+      readonly operation?: Operation;
+      /** The cluster relies on the node's watchdog, so nothing may start there without a lease. */
+      readonly needsLease?: true;
+    }
   | { readonly type: "abort"; readonly id: number; readonly why: string }
   /** The operation's result is committed, so no later owner needs it. */
   | { readonly type: "noted"; readonly resource: string; readonly transitionKey: string }
@@ -25,7 +33,9 @@ export type OwnerMessage =
   /** The answer to `leaving` for a node in maintenance. */
   | { readonly type: "keep-services" }
   /** The connection has been stopped. */
-  | { readonly type: "detach" };
+  | { readonly type: "detach" }
+  /** On a link of their own, from members that need not be the owner. */
+  | LeaseOrder;
 
 export interface RemoteAttribute {
   readonly name: string;
@@ -53,6 +63,9 @@ export type DaemonMessage =
   | ({ readonly type: "attribute" } & RemoteAttribute)
   | Recheck
   | Diagnosis
+  /** The call has not run, because it needs a lease. The owner repeats it after a ping. */
+  | { readonly type: "deferred"; readonly id: number }
+  | LeaseRequest
   | { readonly type: "ping" }
   /** The daemon was told to stop. It exits when the cluster has moved its services away and detached. */
   | { readonly type: "leaving" }
@@ -112,6 +125,7 @@ export type DaemonInput =
   | { readonly type: "link-closed"; readonly link: LinkId }
   /** `problem`: it could not be saved. The daemon goes on, because a full disk must not prevent a stop. */
   | { readonly type: "ownership-saved"; readonly epoch: number; readonly problem?: string }
+  | { readonly type: "watchdog-device"; readonly device: WatchdogDevice }
   | PluginOutcome<"resource-agent">
   /** A plugin sets an attribute of this node. */
   | ({ readonly type: "attribute" } & RemoteAttribute)
@@ -128,6 +142,7 @@ export type DaemonEffect =
   | { readonly type: "owner-link"; readonly link: LinkId | undefined }
   /** Durably. `ownership-saved` follows. */
   | { readonly type: "save-ownership"; readonly ownership: Ownership }
+  | WatchdogDeviceEffect
   | PluginCall<"resource-agent">
   | PluginAbort<"resource-agent">
   | ({ readonly type: "log"; readonly severity: "info" | "warning" | "error"; readonly text: string } & EventCoding)

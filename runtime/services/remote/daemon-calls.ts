@@ -2,18 +2,23 @@
 
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
-import type { DaemonMessage } from "./contract.ts";
+import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
 export interface DaemonCallsDeps {
   perform(effect: PluginCall<"resource-agent"> | PluginAbort<"resource-agent">): void;
   /** Drops the message unless an owner is attached. */
   send(message: DaemonMessage): void;
+  allowsActivation(needsLease: boolean): boolean;
 }
+
+/** The verbs that can make a service run, or run as the primary. */
+const ACTIVATIONS: ReadonlySet<AgentCall["verb"]> = new Set(["start", "promote", "migrateFrom"]);
 
 interface Call {
   /** With the daemon's own id, because those of two owners may be equal. */
   readonly call: AgentCall;
   readonly operation: Operation | undefined;
+  readonly needsLease: boolean;
   /** The present owner's id for it. Undefined for a call of a former owner. */
   ownerId: number | undefined;
   outcome: AgentOutcome | undefined;
@@ -39,6 +44,10 @@ export class DaemonCalls {
     return this.#running.size === 0;
   }
 
+  get isActivating(): boolean {
+    return [...this.#running.values()].some(({ call }) => ACTIVATIONS.has(call.verb));
+  }
+
   get unsettled(): Operation[] {
     return [...this.#unsettled.values()].flatMap(({ operation }) => operation ?? []);
   }
@@ -55,7 +64,7 @@ export class DaemonCalls {
     }
   }
 
-  begin(requested: AgentCall, operation: Operation | undefined): void {
+  begin({ call: requested, operation, needsLease }: Extract<OwnerMessage, { type: "call" }>): void {
     if (this.repeatOutcome(requested) || this.#find(requested.id) !== undefined) return;
 
     const earlier = this.#unsettled.get(requested.resource.id);
@@ -67,7 +76,7 @@ export class DaemonCalls {
 
     this.#lastId += 1;
     const call = { ...requested, id: this.#lastId };
-    this.#waiting.push({ call, operation, ownerId: requested.id, outcome: undefined });
+    this.#waiting.push({ call, operation, needsLease: needsLease === true, ownerId: requested.id, outcome: undefined });
     this.#startWaiting();
   }
 
@@ -117,7 +126,12 @@ export class DaemonCalls {
     this.#waiting = this.#waiting.filter(({ call }) => busy.has(call.resource.id));
 
     for (const next of ready) {
-      const { call, operation } = next;
+      const { call, operation, ownerId } = next;
+      if (ACTIVATIONS.has(call.verb) && !this.#deps.allowsActivation(next.needsLease)) {
+        if (ownerId !== undefined) this.#deps.send({ type: "deferred", id: ownerId });
+        continue;
+      }
+
       this.#running.set(call.id, next);
       if (operation !== undefined) this.#unsettled.set(call.resource.id, next);
       this.#deps.perform({ type: "plugin-call", kind: "resource-agent", call });

@@ -14,6 +14,8 @@ import type {
   RemoteAttribute,
 } from "./contract.ts";
 import { DaemonCalls } from "./daemon-calls.ts";
+import { DaemonLease } from "./daemon-lease.ts";
+import { isLeaseOrder, type LeaseOrder } from "./lease-contract.ts";
 
 /** How long a stopping daemon waits for an owner. That covers the fence of the previous one. */
 export const OWNER_WAIT_MS = 60_000;
@@ -32,6 +34,7 @@ interface OwnerLink {
 export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
   readonly #config: DaemonConfig;
   readonly #calls: DaemonCalls;
+  readonly #lease: DaemonLease;
   /** Sent again at each attach, because the last link may have lost them. */
   readonly #attributes = new Map<string, RemoteAttribute>();
   #ownership: Ownership | undefined;
@@ -51,22 +54,30 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     this.#calls = new DaemonCalls({
       perform: (effect) => this.#effects.push(effect),
       send: (message) => this.#send(message),
+      allowsActivation: (needsLease) => this.#lease.allowsActivation(needsLease),
+    });
+    this.#lease = new DaemonLease({
+      isBusy: () => this.#calls.isActivating || config.recorded().length > 0,
+      emit: (effect) => this.#effects.push(effect),
     });
   }
 
   deadlineMs(): number | undefined {
     if (this.#hasExited) return undefined;
     const link = this.#link;
-    return earliest(link?.isAttached ? link.pingedMs + link.pingIntervalMs : undefined, this.#shutdown?.waitsUntilMs);
+    const pingMs = link?.isAttached ? link.pingedMs + link.pingIntervalMs : undefined;
+    return earliest(pingMs, this.#shutdown?.waitsUntilMs, this.#lease.deadlineMs);
   }
 
   step(input: DaemonInput, nowMs: number): DaemonEffect[] {
     this.#effects = [];
     if (this.#hasExited) return this.#effects;
 
+    this.#lease.expire(nowMs);
     this.#handle(input, nowMs);
     this.#ping(nowMs);
     this.#considerExit(nowMs);
+    if (!this.#hasExited) this.#lease.wake(nowMs);
     return this.#effects;
   }
 
@@ -76,9 +87,11 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
         break;
       case "link-message":
         if (input.message.type === "attach") this.#attach(input.link, input.message, nowMs);
+        else if (isLeaseOrder(input.message)) this.#lease.obey(input.link, input.message, nowMs);
         else if (input.link === this.#link?.id && this.#link.isAttached) this.#obey(input.message, this.#link);
         break;
       case "link-closed":
+        this.#lease.linkClosed(input.link);
         if (input.link !== this.#link?.id) break;
         this.#log("warning", "remote-lost", `The link to ${this.#ownership?.owner} has broken. Services keep running.`);
         this.#dropLink();
@@ -88,6 +101,9 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
           this.#log("error", "remote-unsaved", `The owner is not saved: ${input.problem}`);
         this.#savedEpoch = input.epoch;
         this.#completeAttach();
+        break;
+      case "watchdog-device":
+        this.#lease.setDevice(input.device, nowMs);
         break;
       case "plugin-outcome":
         this.#calls.ended(input.id, input.outcome);
@@ -128,6 +144,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     if (isTakeover) {
       this.#ownership = ownership;
       this.#calls.ownerChanged();
+      this.#lease.forgetEndedLease();
       this.#effects.push({ type: "save-ownership", ownership });
     }
     this.#completeAttach();
@@ -154,12 +171,12 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     if (this.#shutdown?.keepsServices === false) this.#send({ type: "leaving" });
   }
 
-  #obey(message: Exclude<OwnerMessage, Attach>, link: OwnerLink): void {
+  #obey(message: Exclude<OwnerMessage, Attach | LeaseOrder>, link: OwnerLink): void {
     switch (message.type) {
       case "call":
         // The owner repeats it to the next incarnation.
         if (this.#shutdown?.keepsServices === true) this.#calls.repeatOutcome(message.call);
-        else this.#calls.begin(message.call, message.operation);
+        else this.#calls.begin(message);
         break;
       case "abort":
         this.#calls.abort(message.id, message.why);
@@ -207,7 +224,8 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
       this.#exit(1, `No member has connected within ${OWNER_WAIT_MS} ms, so services are left running.`);
       return;
     }
-    if (!this.#calls.isIdle) return;
+    if ((shutdown.keepsServices || !this.#isExpected) && this.#lease.isReliedOn) this.#lease.leave();
+    if (!this.#calls.isIdle || this.#lease.isReliedOn) return;
 
     if (isAttached && shutdown.keepsServices) {
       this.#send({ type: "restarting" });
@@ -217,6 +235,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
   #exit(code: number, text: string): void {
     this.#hasExited = true;
+    if (!this.#lease.isReliedOn) this.#lease.disarm();
     this.#effects.push({ type: "exit", code, text });
   }
 

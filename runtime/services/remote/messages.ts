@@ -45,6 +45,12 @@ export type RemoteReport = Session &
     | { readonly type: "remote-answers" }
   );
 
+/** Between the member that fences a remote node by its watchdog, and each member of its view. */
+export type LeaseMessage = { readonly callId: number; readonly viewNumber: number } & (
+  | { readonly type: "lease-withhold"; readonly remote: string; readonly forMs: number }
+  | { readonly type: "lease-withheld" }
+);
+
 export function isConnection({ class: agentClass, provider, type }: ResourceIdentity): boolean {
   return agentClass === "ocf" && provider === "pacemaker" && type === "remote";
 }

@@ -5,6 +5,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
+import { promiseOfNode } from "../../model/watchdog.ts";
 import type { AgentCall } from "../calls.ts";
 import { historyOf } from "../controller/status/history.ts";
 import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
@@ -179,7 +180,13 @@ export class RemoteSession {
       case "restarting":
         this.#isRestarting = true;
         break;
+      case "deferred": {
+        const open = this.#calls.get(message.id);
+        if (open?.message.type === "call") open.isSent = false;
+        break;
+      }
       case "ping":
+        for (const open of this.#calls.values()) if (!open.isSent) this.#sendCall(open);
         break;
     }
   }
@@ -202,7 +209,7 @@ export class RemoteSession {
     this.#daemon = daemon;
     this.#isRestarting = false;
     this.#link.accept();
-    for (const open of this.#calls.values()) open.isSent = this.#link.send(open.message);
+    for (const open of this.#calls.values()) this.#sendCall(open);
     if (wasLost) this.#setLoss(undefined);
 
     if (before === undefined) this.#replay(daemon.unsettled);
@@ -299,7 +306,15 @@ export class RemoteSession {
     const running = call.verb === "monitor" ? undefined : this.#executor.operationOf(call.id);
     const operation = running !== undefined && endsRecurring(running) ? running : undefined;
     const message = { type: "call", call, ...given({ operation }) } as const;
-    this.#calls.set(call.id, { message, isSent: this.#link.send(message) });
+    const open = { message, isSent: false };
+    this.#calls.set(call.id, open);
+    this.#sendCall(open);
+  }
+
+  #sendCall(open: OpenCall): void {
+    const { message } = open;
+    const needsLease = message.type === "call" && promiseOfNode(this.#deps.cib(), this.#session.remote) !== undefined;
+    open.isSent = this.#link.send(needsLease ? { ...message, needsLease } : message);
   }
 
   #abort(id: number, why: string): void {

@@ -4,7 +4,7 @@
 // because one of its members may have granted a lease until then. A target that is still a member is first told to reset.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
@@ -13,9 +13,7 @@ import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
 import { sameText } from "../../model/values/text.ts";
 import { formatUnarmed, promiseOfNode, type WatchdogPromise } from "../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../calls.ts";
-
-/** Allows for clock drift. */
-const DRIFT = 1.02;
+import { waitMsFor } from "./wait-time.ts";
 
 export type WatchdogFenceEffect =
   | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome }
@@ -126,7 +124,7 @@ export class WatchdogFences {
     if (quorumState?.established !== true || !quorumState.quorate || wait.writtenMs === undefined) return [];
     const member = quorumState.view.members.find(({ id }) => id === wait.node);
     if (member === undefined) {
-      wait.untilMs = nowMs + (isBugInjected(this.#config, "watchdog-not-awaited") ? 0 : wait.totalMs * DRIFT);
+      wait.untilMs = nowMs + waitMsFor(wait, this.#config);
       return [];
     }
     const { incarnation } = member;

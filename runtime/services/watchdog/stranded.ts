@@ -10,8 +10,10 @@ import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
+import { remoteNodesIn } from "../../model/cib/remote-nodes.ts";
 import { nodeState, transientAttribute } from "../attributes/edits.ts";
 import { unmanagedServices } from "../controller/maintenance/unmanaged.ts";
+import { activeResources } from "../controller/status/history.ts";
 import { isLeaving } from "../controller/status/node-states.ts";
 
 /** Depends only on the committed CIB and the view, so all members agree. */
@@ -21,13 +23,36 @@ export function strandedNodes(
   quorum: (cib: Element) => QuorumConfig,
   moment: Moment,
 ): NodeId[] {
-  if (quorumState?.established !== true || !quorumState.primary) return [];
+  if (quorumState === undefined || !isQuorumEnding(cib, quorumState, quorum)) return [];
+
+  const configuration = configurationAt(cib, moment);
+  const members = quorumState.view.members.map(({ id }) => id);
+  return members.filter((id) => unmanagedServices(cib, configuration, `${id}`).length > 0);
+}
+
+/** A remote node also keeps its services if its connection is not stopped. */
+export function strandedRemoteNodes(
+  cib: Element,
+  quorumState: QuorumState | undefined,
+  quorum: (cib: Element) => QuorumConfig,
+  moment: Moment,
+): string[] {
+  const configuration = configurationAt(cib, moment);
+  const nodes = remoteNodesIn(configuration);
+  if (nodes.size === 0 || quorumState === undefined || !isQuorumEnding(cib, quorumState, quorum)) return [];
+
+  const kept = new Set(quorumState.view.members.flatMap(({ id }) => unmanagedServices(cib, configuration, `${id}`)));
+  const servicesOf = (node: string) =>
+    kept.has(node) ? activeResources(cib, node) : unmanagedServices(cib, configuration, node);
+  return [...nodes.keys()].filter((node) => servicesOf(node).length > 0);
+}
+
+function isQuorumEnding(cib: Element, quorumState: QuorumState, quorum: (cib: Element) => QuorumConfig): boolean {
+  if (!quorumState.established || !quorumState.primary) return false;
+
   const members = quorumState.view.members.map(({ id }) => id);
   const isStopping = (id: string) =>
     isLeaving(nodeState(cib, id)) || (transientAttribute(cib, id, "shutdown") ?? "0") !== "0";
   const staying = members.filter((id) => !isStopping(`${id}`));
-  if (staying.length === members.length) return [];
-  if (holdsQuorumAlone(effectiveQuorum(quorum(cib), quorumState.view), staying)) return [];
-  const configuration = configurationAt(cib, moment);
-  return members.filter((id) => unmanagedServices(cib, configuration, `${id}`).length > 0);
+  return staying.length < members.length && !holdsQuorumAlone(effectiveQuorum(quorum(cib), quorumState.view), staying);
 }

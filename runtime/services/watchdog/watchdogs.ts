@@ -1,20 +1,25 @@
-// The watchdog component: this node's own watchdog, and the waits for those of others.
+// The watchdog component: this node's own watchdog, the waits for those of other members, and those of remote nodes.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
-import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { WatchdogReport } from "../../kernel/watchdog/types.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { PACEMAKER_WATCHDOG, WATCHDOG } from "../../model/watchdog.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { NodeEffect } from "../messages.ts";
+import type { LinkId, LinkInput } from "../remote/contract.ts";
+import type { LeaseMessage } from "../remote/messages.ts";
 import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./fences.ts";
 import { OwnWatchdog, type OwnWatchdogConfig, type OwnWatchdogEffect } from "./own.ts";
+import { RemoteWatchdogs, type RemoteWatchdogsConfig, type RemoteWatchdogsEffect } from "./remote/remote-watchdogs.ts";
 
 export type WatchdogsInput =
   | Tick
   | WatchdogReport
+  | LinkInput
+  | (LeaseMessage & { readonly from: NodeId })
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
   | { readonly type: "standing"; readonly standing: QuorumState }
   /** Quiet: nothing can be running on this node. */
@@ -31,6 +36,7 @@ export type WatchdogsInput =
 export type WatchdogsEffect =
   | OwnWatchdogEffect
   | WatchdogFenceEffect
+  | RemoteWatchdogsEffect
   /** The permission to activate resources may have changed. */
   | { readonly type: "gate" };
 
@@ -42,15 +48,21 @@ export function watchdogCallOf(effect: NodeEffect): WatchdogsInput | undefined {
     : undefined;
 }
 
+type WatchdogsConfig = OwnWatchdogConfig &
+  WatchdogFenceConfig &
+  RemoteWatchdogsConfig & { readonly incarnation: Incarnation };
+
 export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   readonly #own: OwnWatchdog;
   readonly #fences: WatchdogFences;
+  readonly #remote: RemoteWatchdogs;
   readonly #incarnation: Incarnation;
   #nowMs = 0;
 
-  constructor(config: OwnWatchdogConfig & WatchdogFenceConfig & { readonly incarnation: Incarnation }, cib: Element) {
+  constructor(config: WatchdogsConfig, cib: Element) {
     this.#own = new OwnWatchdog(config, cib);
     this.#fences = new WatchdogFences(config, cib);
+    this.#remote = new RemoteWatchdogs(config, cib);
     this.#incarnation = config.incarnation;
   }
 
@@ -65,11 +77,16 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
 
   /** True if another node's watchdog would reset it once this node leaves. */
   get wouldStrand(): boolean {
-    return this.#own.wouldStrand;
+    return this.#own.wouldStrand || this.#remote.wouldStrand;
   }
 
   get problems(): readonly string[] {
-    return this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];
+    const own = this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];
+    return [...own, ...this.#remote.problems];
+  }
+
+  ownsLink(id: LinkId): boolean {
+    return this.#remote.ownsLink(id);
   }
 
   /** Restricts the view's permission to activate resources to a held lease. */
@@ -78,7 +95,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    return earliest(this.#own.deadlineMs(this.#nowMs), this.#fences.deadlineMs());
+    return earliest(this.#own.deadlineMs(this.#nowMs), this.#fences.deadlineMs(), this.#remote.deadlineMs);
   }
 
   step(input: WatchdogsInput, nowMs: number): WatchdogsEffect[] {
@@ -86,6 +103,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     const before = this.#own.gate(true);
     const effects: WatchdogsEffect[] = [...this.#handle(input, nowMs), ...this.#fences.wake(nowMs)];
     effects.push(...this.#own.settle(nowMs));
+    effects.push(...this.#remote.settle(this.#own.gate(true) === true, nowMs));
     if (this.#own.gate(true) !== before) effects.push({ type: "gate" });
     return effects;
   }
@@ -97,9 +115,11 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
       case "cib":
         this.#own.setCib(input.cib, input.moment);
         this.#fences.setCib(input.cib);
+        this.#remote.setCib(input.cib, input.moment);
         return [];
       case "standing":
         this.#own.setStanding(input.standing);
+        this.#remote.setStanding(input.standing);
         return this.#fences.setStanding(input.standing, nowMs);
       case "quiet":
         this.#own.setQuiet(input.isQuiet);
@@ -111,14 +131,27 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
         this.#own.setDevice(input.device);
         return [];
       case "call":
-        return this.#fences.call(input.call, this.#own, nowMs);
+        if (!this.#remote.isTarget(input.call)) return this.#fences.call(input.call, this.#own, nowMs);
+        this.#remote.call(input.call, nowMs);
+        return [];
+      case "link-opened":
+      case "link-message":
+      case "link-closed":
+        this.#remote.receive(input, nowMs);
+        return [];
+      case "lease-withhold":
+      case "lease-withheld":
+        this.#remote.message(input.from, input, nowMs);
+        return [];
       case "slot-written":
         return this.#fences.written(input.callId, input.problem, nowMs);
       case "abort":
         this.#fences.abort(input.id);
+        this.#remote.abort(input.id);
         return [];
       case "answer":
         this.#own.onResponse(input.requestId, input.outcome, nowMs);
+        this.#remote.onResponse(input.requestId, input.outcome);
         return [];
       case "retreat":
         this.#own.withdraw();

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
+import type { WatchdogDevice } from "../../../../runtime/kernel/watchdog/types.ts";
 import type { NodeEffect } from "../../../../runtime/services/messages.ts";
 import type { DaemonEffect, DaemonInput, Ownership } from "../../../../runtime/services/remote/contract.ts";
 import { RemoteDaemon } from "../../../../runtime/services/remote/daemon.ts";
@@ -14,9 +15,16 @@ export const DETECTION_MS = 4_000;
 export const CONNECTION = `<primitive id="r1" class="ocf" provider="pacemaker" type="remote">
 <operations><op id="r1-monitor" name="monitor" interval="10s" timeout="${DETECTION_MS}ms"/></operations></primitive>`;
 
-export function configuration({ connection = CONNECTION, constraints = "", properties = "" } = {}): string {
+const POWER = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
+
+export function configuration({
+  connection = CONNECTION,
+  constraints = "",
+  properties = "",
+  devices = POWER,
+} = {}): string {
   return `<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="true"/>${properties}</cluster_property_set></crm_config><nodes/>
-<resources><primitive id="power" class="stonith" type="systole:dummy"/>${connection}
+<resources>${devices}${connection}
 <primitive id="web" class="ocf" provider="systole" type="dummy"><operations><op id="web-monitor" name="monitor" interval="1s"/></operations></primitive></resources>
 <constraints><rsc_location id="web-r1" rsc="web" node="r1" score="500"/>${constraints}</constraints>`;
 }
@@ -31,6 +39,15 @@ export class RemoteCluster extends Cluster {
   readonly cut = new Set<NodeId>();
   daemon: RemoteDaemon | undefined;
   ownership: Ownership | undefined;
+  /** The result of arming r1's watchdog. */
+  watchdog = (timeoutMs: number): WatchdogDevice => ({ timeoutMs });
+  /** The times at which it has reset the machine. */
+  readonly resetsMs: number[] = [];
+  /** Grants of a lease are lost. */
+  refusesLeases = false;
+  #watchdogTimeoutMs = 0;
+  /** Outdates the pending reset. */
+  #feedings = 0;
   #daemonStarts = 0;
   #remoteBoots = 0;
   /** By the daemon's id. */
@@ -69,6 +86,7 @@ export class RemoteCluster extends Cluster {
     const node = this.node(REMOTE);
     this.breakLinks();
     if (boots) node.services.clear();
+    this.#feedings += boots ? 1 : 0;
     this.#remoteBoots += boots ? 1 : 0;
     this.#daemonStarts += 1;
     node.up = true;
@@ -103,6 +121,8 @@ export class RemoteCluster extends Cluster {
   #fromMember(member: NodeId, effect: NodeEffect): void {
     if (!("link" in effect) || !this.node(REMOTE).up) return;
 
+    if (this.refusesLeases && effect.type === "link-send" && effect.message.type === "lease-grant") return;
+
     const { link } = effect;
     if (effect.type === "link-dial") {
       if (this.cut.has(member)) return;
@@ -126,11 +146,27 @@ export class RemoteCluster extends Cluster {
     return this.#links.has(id);
   }
 
+  #feed(): void {
+    this.#feedings += 1;
+    const feedings = this.#feedings;
+    this.after(this.#watchdogTimeoutMs, () => {
+      if (feedings !== this.#feedings) return;
+      this.resetsMs.push(this.nowMs);
+      this.kill(REMOTE);
+    });
+  }
+
   /** Returns the effects that the scripted agents and the cluster perform. */
   #fromDaemon(effect: DaemonEffect): DaemonEffect[] {
     if (effect.type === "plugin-call" || effect.type === "plugin-abort" || effect.type === "exit") return [effect];
 
-    if (effect.type === "save-ownership") {
+    if (effect.type === "arm-watchdog") {
+      const device = this.watchdog(effect.timeoutMs);
+      this.#watchdogTimeoutMs = "timeoutMs" in device ? device.timeoutMs : 0;
+      this.after(0, () => this.tellDaemon({ type: "watchdog-device", device }));
+    } else if (effect.type === "feed-watchdog") this.#feed();
+    else if (effect.type === "disarm-watchdog") this.#feedings += 1;
+    else if (effect.type === "save-ownership") {
       this.ownership = effect.ownership;
       this.after(MESSAGE_MS, () => this.tellDaemon({ type: "ownership-saved", epoch: effect.ownership.epoch }));
     } else if (effect.type === "link-send" || effect.type === "link-close") {

@@ -1,0 +1,232 @@
+// Renews the watchdog leases of remote nodes. The coordinator and one other member do, so that no single failure ends a lease. Only the coordinator arms,
+// disarms and records promises.
+
+import { sanitizeMessage } from "../../../kernel/cib/content.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { earliest } from "../../../kernel/machine.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../kernel/messages.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import type { Moment } from "../../../model/cib/moment.ts";
+import { type WatchdogUse, watchdogUse } from "../../../model/watchdog.ts";
+import { isDown } from "../../controller/status/node-states.ts";
+import type { UntimedEvent } from "../../node-events.ts";
+import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
+import { REMOTE_FEATURE_LEVEL } from "../../remote/messages.ts";
+import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
+import { LeaseLinks } from "./lease-links.ts";
+import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
+import { type LeaseTerms, leaseTerms } from "./terms.ts";
+
+/** Gathers the records of many nodes in one change, and bounds what a faulty daemon can cause. */
+const CHANGE_INTERVAL_MS = 250;
+
+export interface GrantsConfig {
+  readonly self: NodeId;
+  readonly name: string;
+  readonly runId: string;
+  readonly detectionTimeoutMs: number;
+  nextLinkId(): LinkId;
+}
+
+export type GrantsEffect =
+  | LinkEffect
+  | { readonly type: "change"; readonly request: ChangeRequest }
+  | { readonly type: "event"; readonly event: UntimedEvent };
+
+export interface GrantsSituation {
+  readonly cib: Element;
+  readonly moment: Moment;
+  readonly standing: QuorumState | undefined;
+  /** The remote nodes whose services would outlast the quorum. */
+  readonly stranded: readonly string[];
+}
+
+interface Withholding {
+  readonly untilMs: number;
+  readonly isFenced: (cib: Element) => boolean;
+}
+
+export class LeaseGrants {
+  readonly #config: GrantsConfig;
+  readonly #emit: (effect: GrantsEffect) => void;
+  readonly #links: LeaseLinks;
+  readonly #withheld = new Map<string, Withholding>();
+  readonly #problems = new Map<string, string>();
+  /** The nodes whose last request is not answered yet. */
+  readonly #asking = new Set<string>();
+  /** The nodes whose record is not as it should be. */
+  readonly #unrecorded = new Set<string>();
+  #situation: GrantsSituation;
+  #use: WatchdogUse | undefined;
+  #pendingChange: string | undefined;
+  #changeAtMs = 0;
+  #changeCount = 0;
+  #mayGrant = false;
+
+  constructor(config: GrantsConfig, situation: GrantsSituation, emit: (effect: GrantsEffect) => void) {
+    this.#config = config;
+    this.#situation = situation;
+    this.#emit = emit;
+    this.#links = new LeaseLinks({ nextLinkId: () => config.nextLinkId(), emit });
+  }
+
+  get deadlineMs(): number | undefined {
+    const changeAtMs = this.#wantsChange ? this.#changeAtMs : undefined;
+    return earliest(this.#links.deadlineMs, changeAtMs, ...[...this.#withheld.values()].map(({ untilMs }) => untilMs));
+  }
+
+  get problems(): string[] {
+    return [...this.#problems.values()];
+  }
+
+  ownsLink(id: LinkId): boolean {
+    return this.#links.owns(id);
+  }
+
+  update(situation: GrantsSituation): void {
+    this.#situation = situation;
+    const use = watchdogUse(situation.cib, situation.moment);
+    this.#use = use?.objection === undefined ? use : undefined;
+
+    for (const [node, { isFenced }] of this.#withheld) if (isFenced(situation.cib)) this.#withheld.delete(node);
+    this.#chooseLinks();
+  }
+
+  receive(input: LinkInput, nowMs: number): void {
+    const node = this.#links.receive(input, nowMs);
+    if (node !== undefined) this.#asking.add(node);
+  }
+
+  /** Grants nothing until the node is recorded as fenced, or the fence has timed out. */
+  withhold(node: string, untilMs: number): void {
+    if (this.#links.requestOf(node) !== undefined) this.#links.send(node, { type: "watchdog-reset" });
+    this.#withheld.set(node, { untilMs, isFenced: watchFence(this.#situation.cib, node) });
+    this.#chooseLinks();
+  }
+
+  onResponse(requestId: string, { outcome }: ChangeOutcome): void {
+    if (requestId !== this.#pendingChange) return;
+
+    this.#pendingChange = undefined;
+    if (outcome === "done") for (const node of this.#links.nodes) this.#asking.add(node);
+  }
+
+  /** `mayGrant`: no other partition can have given this member up. */
+  settle(mayGrant: boolean, nowMs: number): void {
+    this.#mayGrant = mayGrant;
+    const over = [...this.#withheld].filter(([, { untilMs }]) => untilMs <= nowMs);
+    for (const [node] of over) this.#withheld.delete(node);
+    if (over.length > 0) this.#chooseLinks();
+
+    this.#links.wake(nowMs);
+    if (!mayGrant) return;
+
+    for (const node of this.#asking) this.#answer(node);
+    this.#asking.clear();
+    if (this.#wantsChange && this.#changeAtMs <= nowMs) this.#record(nowMs);
+  }
+
+  get #isCoordinator(): boolean {
+    return this.#situation.standing?.coordinator === this.#config.self;
+  }
+
+  get #wantsChange(): boolean {
+    return this.#mayGrant && this.#isCoordinator && this.#pendingChange === undefined && this.#unrecorded.size > 0;
+  }
+
+  /** The links outlast a change of the view, to be ready after it. */
+  #chooseLinks(): void {
+    const { standing } = this.#situation;
+    const isChosen =
+      standing?.established === true && standing.primary && grantors(standing).includes(this.#config.self);
+    const linked = new Set(standing?.established === true ? [] : this.#links.nodes);
+    const wanted = this.#leasedNodes().filter(
+      ({ node }) => (isChosen || linked.has(node)) && !this.#withheld.has(node),
+    );
+
+    const endpoints = new Map(wanted.map((endpoint) => [endpoint.node, endpoint]));
+    this.#links.keep(endpoints);
+    for (const node of this.#problems.keys()) if (!endpoints.has(node)) this.#problems.delete(node);
+  }
+
+  /** A node that is known to be off needs no lease. After a restart of all members, nothing is known. */
+  #leasedNodes(): RemoteEndpoint[] {
+    const { cib, moment } = this.#situation;
+    const endpoints = leaseEndpointsIn(configurationAt(cib, moment));
+    if (endpoints.size === 0) return [];
+
+    const states = new Map(remoteStates(cib).map((state) => [state.attributes["id"], state]));
+    return [...endpoints.values()].filter(({ node }) => {
+      const state = states.get(node);
+      if (state !== undefined && isDown(state) && !isUnseen(state)) return false;
+
+      const isArmed = (this.#links.requestOf(node)?.orderedTimeoutMs ?? 0) > 0;
+      return isArmed || (this.#use !== undefined && isConnected(state)) || recordOf(cib, node) !== undefined;
+    });
+  }
+
+  #termsOf(node: string): (LeaseTerms & { readonly requestedMs: number; readonly isRecorded: boolean }) | undefined {
+    const request = this.#links.requestOf(node);
+    if (request === undefined) return undefined;
+
+    const { cib, stranded } = this.#situation;
+    const { detectionTimeoutMs } = this.#config;
+    const recordMs = recordOf(cib, node);
+    const use = stranded.includes(node) ? undefined : this.#use;
+    const terms = leaseTerms({ request, use, recordMs, detectionTimeoutMs });
+    return { ...terms, requestedMs: request.requestedMs, isRecorded: terms.recordMs === recordMs };
+  }
+
+  #answer(node: string): void {
+    const terms = this.#termsOf(node);
+    if (terms === undefined) return;
+
+    const { requestedMs, leaseMs, order, isRecorded } = terms;
+    if (leaseMs > 0) this.#links.send(node, { type: "lease-grant", requestedMs, leaseMs });
+    if (order?.type !== "watchdog-arm") this.#noteProblem(node, terms);
+    if (!this.#isCoordinator) return;
+
+    if (!isRecorded) this.#unrecorded.add(node);
+    else if (order !== undefined && this.#pendingChange === undefined) this.#links.send(node, order);
+  }
+
+  #record(nowMs: number): void {
+    const { name, runId } = this.#config;
+    const edits = [...this.#unrecorded].flatMap((node) => {
+      const terms = this.#termsOf(node);
+      return terms?.isRecorded === false ? recordEdits(this.#situation.cib, node, terms.recordMs) : [];
+    });
+    this.#unrecorded.clear();
+    if (edits.length === 0) return;
+
+    this.#changeCount += 1;
+    this.#changeAtMs = nowMs + CHANGE_INTERVAL_MS;
+    this.#pendingChange = `${runId}:remote-watchdog:${this.#changeCount}`;
+    const why = "the watchdog of a remote node is armed or disarmed";
+    this.#emit({ type: "change", request: { id: this.#pendingChange, edits, who: name, why } });
+  }
+
+  #noteProblem(node: string, { problem, leaseMs }: LeaseTerms): void {
+    const text = problem && sanitizeMessage(`${node} cannot be fenced by its watchdog. ${problem}`);
+    const before = this.#problems.get(node);
+    if (text === undefined) this.#problems.delete(node);
+    else this.#problems.set(node, text);
+    if (!this.#isCoordinator || (text === undefined) === (before === undefined)) return;
+
+    const subject = { kind: "fence", node } as const;
+    if (text !== undefined)
+      this.#emit({ type: "event", event: { ...subject, code: "watchdog-unusable", text, severity: "warning" } });
+    else if (leaseMs > 0) {
+      const usable = `The watchdog of ${node} can fence it.`;
+      this.#emit({ type: "event", event: { ...subject, code: "watchdog-usable", text: usable, severity: "info" } });
+    }
+  }
+}
+
+function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {
+  const deputy = view.members.find(
+    ({ id, featureLevel }) => id !== coordinator && featureLevel >= REMOTE_FEATURE_LEVEL,
+  );
+  return [coordinator, deputy?.id];
+}

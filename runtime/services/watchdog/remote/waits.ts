@@ -1,0 +1,125 @@
+// Fences a remote node by its watchdog: the promised time runs once nobody can renew its lease.
+//
+// Each member of the view must have confirmed that it grants none, and each member that has left the view must be known to be off.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { BugInjection } from "../../../kernel/injected-bug.ts";
+import { earliest } from "../../../kernel/machine.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { QuorumState } from "../../../kernel/messages.ts";
+import { promiseOfNode } from "../../../model/watchdog.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import { isDown } from "../../controller/status/node-states.ts";
+import { type LeaseMessage, REMOTE_FEATURE_LEVEL } from "../../remote/messages.ts";
+import { waitMsFor } from "../wait-time.ts";
+import { watchFence } from "./records.ts";
+
+export interface RemoteWaitsConfig extends BugInjection {
+  readonly nodes: readonly { readonly id: NodeId }[];
+}
+
+export interface RemoteFence {
+  readonly callId: number;
+  readonly node: string;
+  /** When the call times out. */
+  readonly endMs: number;
+}
+
+interface Wait extends RemoteFence {
+  readonly isFenced: (cib: Element) => boolean;
+  /** The view in which the members were asked. */
+  viewNumber: number | undefined;
+  unconfirmed: Set<NodeId>;
+  /** Undefined while the wait is suspended. */
+  sinceMs: number | undefined;
+  untilMs: number | undefined;
+}
+
+export interface WaitEnd extends RemoteFence {
+  /** False if the node has withdrawn its promise meanwhile. */
+  readonly isOff: boolean;
+}
+
+export interface LeaseSend {
+  readonly type: "send";
+  readonly to: NodeId;
+  readonly message: LeaseMessage;
+}
+
+export class RemoteWaits {
+  readonly #config: RemoteWaitsConfig;
+  readonly #waits = new Map<number, Wait>();
+
+  constructor(config: RemoteWaitsConfig) {
+    this.#config = config;
+  }
+
+  get deadlineMs(): number | undefined {
+    return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
+  }
+
+  begin(fence: RemoteFence, cib: Element): void {
+    const isFenced = watchFence(cib, fence.node);
+    this.#waits.set(fence.callId, {
+      ...fence,
+      isFenced,
+      viewNumber: undefined,
+      unconfirmed: new Set(),
+      sinceMs: undefined,
+      untilMs: undefined,
+    });
+  }
+
+  abort(callId: number): void {
+    this.#waits.delete(callId);
+  }
+
+  confirm(from: NodeId, { callId, viewNumber }: LeaseMessage): void {
+    const wait = this.#waits.get(callId);
+    if (wait?.viewNumber === viewNumber) wait.unconfirmed.delete(from);
+  }
+
+  /** Returns the requests to the members of a new view, and the fences that are complete. */
+  settle(cib: Element, standing: QuorumState | undefined, nowMs: number): { sends: LeaseSend[]; ended: WaitEnd[] } {
+    const sends: LeaseSend[] = [];
+    const ended: WaitEnd[] = [];
+    for (const wait of this.#waits.values()) {
+      const isQuorate = standing?.established === true && standing.quorate;
+      if (isQuorate && wait.viewNumber !== standing.view.id.number) sends.push(...this.#ask(wait, standing, nowMs));
+
+      const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, standing);
+      const promise = promiseOfNode(cib, wait.node);
+      wait.sinceMs = isRunning ? (wait.sinceMs ?? nowMs) : undefined;
+      wait.untilMs =
+        promise && wait.sinceMs !== undefined ? wait.sinceMs + waitMsFor(promise, this.#config) : undefined;
+
+      const isOff = wait.isFenced(cib) || (wait.untilMs !== undefined && wait.untilMs <= nowMs);
+      if (isOff || promise === undefined) ended.push({ ...wait, isOff });
+    }
+
+    for (const { callId } of ended) this.#waits.delete(callId);
+    return { sends, ended };
+  }
+
+  #ask(wait: Wait, { view }: QuorumState, nowMs: number): LeaseSend[] {
+    const members = view.members.filter(({ featureLevel }) => featureLevel >= REMOTE_FEATURE_LEVEL).map(({ id }) => id);
+    wait.viewNumber = view.id.number;
+    wait.unconfirmed = new Set(members);
+    wait.sinceMs = undefined;
+
+    const { callId, node: remote, viewNumber } = wait;
+    const forMs = Math.max(0, Math.ceil(wait.endMs - nowMs));
+    return members.map((to) => ({
+      type: "send",
+      to,
+      message: { type: "lease-withhold", remote, callId, viewNumber, forMs },
+    }));
+  }
+
+  #hasLostMember(cib: Element, { view }: QuorumState): boolean {
+    return this.#config.nodes.some(({ id }) => {
+      const state = nodeState(cib, `${id}`);
+      return state !== undefined && !isDown(state) && !view.members.some((member) => member.id === id);
+    });
+  }
+}
