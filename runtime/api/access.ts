@@ -87,6 +87,11 @@ export interface Caller {
 /** The user of this process. */
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
+/** The caller for handlers that are to redact their responses. */
+export function withoutSecrets(caller: Caller): Caller {
+  return caller.role === "change" ? { ...caller, role: "readOnly", seesOutput: true } : caller;
+}
+
 export function isOwnerOnly(access: Access): boolean {
   return access.readOnly === undefined && access.change === undefined && access.booth === undefined;
 }

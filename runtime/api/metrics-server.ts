@@ -2,6 +2,7 @@
 
 import { createServer, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { METRICS_USER } from "../model/acl/rules.ts";
 import type { Recorder } from "../node/availability/recorder.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { Statistics } from "../node/statistics.ts";
@@ -23,6 +24,8 @@ const CACHE_MS = 1_000;
 export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
   readonly report: () => StatusReport | Promise<StatusReport>;
+  /** Asked for each request. Default: yes. */
+  readonly isAllowed?: () => boolean;
   readonly statistics: Statistics;
   readonly recorder?: Pick<Recorder, "record">;
   readonly log: Pick<Log, "write">;
@@ -47,7 +50,8 @@ export function serveMetrics(
 }
 
 /** Failures are logged, not thrown. */
-export function openMetricsServer({ at, report, statistics, recorder, log }: MetricsServerOptions): { close(): void } {
+export function openMetricsServer(options: MetricsServerOptions): { close(): void } {
+  const { at, report, isAllowed, statistics, recorder, log } = options;
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
     if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
@@ -62,6 +66,10 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
     const [path] = (request.url ?? "").split("?");
     if (request.method !== "GET" || path !== PATH) {
       respond(response, 404, `The metrics are at ${PATH}.\n`);
+      return;
+    }
+    if (isAllowed?.() === false) {
+      respond(response, 403, `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See "systole docs acls".\n`);
       return;
     }
     awaitingResponse.add(request.socket);

@@ -32,6 +32,7 @@ import {
   peerCredentials,
   ROLES,
   socketGroups,
+  withoutSecrets,
 } from "./access.ts";
 import type { AclGate } from "./acl/gate.ts";
 import type { Call, HandledMethod } from "./acl/limited.ts";
@@ -428,8 +429,8 @@ class Client implements EventListener, SlotHolder {
   }
 
   #handle<Method extends HandledMethod>(method: Method, params: unknown, caller: Caller): unknown {
-    const call: Call = (name, checked) =>
-      this.#options.handlers[name](checked, { ...caller, isLegacy: this.#level.isLegacy });
+    const call: Call = (name, checked, isRedacted) =>
+      this.#options.handlers[name](checked, { ...(isRedacted ? withoutSecrets(caller) : caller), isLegacy: this.#level.isLegacy });
     return this.#acls.call(caller, method, validateParams(method, params), call);
   }
 

@@ -7,6 +7,7 @@ import { isVeto } from "../client/change/veto.ts";
 import type { Session } from "../client/session.ts";
 import { childNamed } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
+import { PLAN_UNKNOWN } from "../model/acl/partial.ts";
 import { SystoleError } from "../os/errors.ts";
 import { askYes, countDown } from "./confirm.ts";
 import { type CliIo, renderOptions } from "./io.ts";
@@ -137,11 +138,13 @@ export async function renderPreview(io: CliIo, preview: Preview) {
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {
     lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(formatInterruption)],
-    data: { changes: changes.plain, actions, alreadyPlanned },
+    data: { changes: changes.plain, actions, alreadyPlanned, ...given({ isUnknown: preview.isUnknown }) },
   };
 }
 
-export async function planLines({ actions, alreadyPlanned, deferred, probesPending }: Plan): Promise<string[]> {
+export async function planLines({ actions, alreadyPlanned, deferred, probesPending, isUnknown }: Plan): Promise<string[]> {
+  if (isUnknown) return [PLAN_UNKNOWN];
+
   const { plannedLines } = await import("../compat/simulate/report.ts");
   return [
     ...(actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)]),

@@ -4,16 +4,26 @@ import { given } from "../kernel/objects.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Connection } from "./connection.ts";
-import type { Session } from "./session.ts";
 import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
 
 /** The node responds shortly after the request's own timeout at the latest. */
 const RESPONSE_MARGIN_MS = 10_000;
 
+/** A session, or a node that asks on behalf of one. */
+export interface AgentCaller {
+  readonly who: string;
+  readonly hello: Pick<Connection["hello"], "featureLevel">;
+  call<Method extends "plugin-describe" | "agent-request">(
+    method: Method,
+    params: ApiParams<Method>,
+    options?: Parameters<Connection["call"]>[2],
+  ): Promise<ApiResult<Method>>;
+}
+
 export type AgentDescription = ApiResult<"plugin-describe">["plugins"][number];
 
 /** `agent` is `ocf:systole:NAME`. Undefined if the connected node cannot load it, or not in time. */
-export async function describeAgent(connection: Connection, agent: string): Promise<AgentDescription | undefined> {
+export async function describeAgent(connection: Pick<AgentCaller, "call">, agent: string): Promise<AgentDescription | undefined> {
   try {
     const { plugins } = await connection.call("plugin-describe", { name: agent }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
     return plugins.find(({ problem }) => problem === undefined);
@@ -25,7 +35,7 @@ export async function describeAgent(connection: Connection, agent: string): Prom
 
 /** A node that is too old or does not respond counts as a refusal, be it the instance's node or the connected one. */
 export async function callAgent(
-  session: Session,
+  session: AgentCaller,
   request: Omit<ApiParams<"agent-request">, "who">,
   signal?: AbortSignal,
 ): Promise<ApiResult<"agent-request">> {

@@ -1,6 +1,8 @@
 // Explains why the scheduler places resources as it does.
 
 import type { Element } from "../kernel/cib/element.ts";
+import { isPartialView, PLAN_UNKNOWN } from "../model/acl/partial.ts";
+import { requireWholeCib } from "./cib/whole.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
 import { failedFences } from "../model/status/risks.ts";
@@ -19,21 +21,25 @@ import { statusOfReport } from "./status-of-report.ts";
 /** Why a resource runs where it does, or does not run, as lines. */
 export async function explainResource(connection: Connection, resource: string): Promise<string[]> {
   const report = await queryReport(connection);
+  requireWholeCib(report.cib);
   return whyLines(report.cib, statusOfReport(report), resource);
 }
 
 /** The output of `systole resource why`, as indented lines. */
 export function whyLines(cib: Element, status: ClusterStatus, resource: string): string[] {
+  if (isPartialView(cib)) return [PLAN_UNKNOWN];
+
   const report = reportOn(cib, Math.floor(Date.now() / 1000), { resource, brief: true });
   return explanationLines(report, status).flatMap(({ depth, text }) => (text === "" ? [] : "  ".repeat(depth) + text));
 }
 
-/** @throws SystoleError `not-found` for an unknown resource */
+/** @throws SystoleError `not-found` for an unknown resource, `not-allowed` if ACLs hide a part of the CIB */
 export function reportOn(
   cib: Element,
   nowEpochSeconds: number,
   request: Omit<ReportRequest, keyof Planned>,
 ): ExplainReport {
+  requireWholeCib(cib);
   const fixed = { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true };
   const report = explainReport({
     cib,

@@ -6,6 +6,7 @@
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
+import { RESTART_REQUESTED } from "./edits/restart.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
@@ -205,7 +206,8 @@ function withoutDigests(
     if (each.name !== "lrm_rsc_op") return kept;
     const reason = each.attributes["exit-reason"];
     const cleaned = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
-    if (names === undefined || each.attributes["op-digest"] === undefined) return cleaned;
+    const digest = each.attributes["op-digest"];
+    if (names === undefined || digest === undefined || digest === RESTART_REQUESTED) return cleaned;
     const secure = (each.attributes["op-secure-params"] ?? "").split(" ");
     const isSecure = [...names].every((name) => secure.includes(name));
     const others = isSecure ? {} : { "op-secure-digest": undefined };

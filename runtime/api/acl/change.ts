@@ -1,5 +1,10 @@
 // `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies it to no other.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { Privileges } from "../../model/acl/privileges.ts";
+import { BLOT } from "../../model/secrets.ts";
+import { requireConsent } from "./veto.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
@@ -9,9 +14,10 @@ import { denial, type Limited } from "./limited.ts";
 const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);
 
 export async function limitedChange(
-  { name, privileges, call }: Limited,
+  limited: Limited,
   { change: { tolerates: _tolerates, ...change }, ...options }: ApiParams<"cib-change">,
 ): Promise<ApiResult<"cib-change">> {
+  const { name, privileges, call } = limited;
   if (!privileges.rules.some(({ kind }) => kind === "write")) throw denial(name, privileges, "change anything");
 
   const current = versionOf(privileges.cib);
@@ -25,9 +31,21 @@ export async function limitedChange(
 
   const judgement = privileges.judge(change.edits);
   if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
+  if (!privileges.readsSecrets) await requireNoSecret(limited, change.edits);
+
+  const edited = privileges.isPartial ? applyEdits(privileges.cib, judgement.edits) : undefined;
+  if (edited?.ok) await requireConsent(limited, edited.cib);
 
   const outcome = await call("cib-change", { ...options, change: { ...change, base, edits: judgement.edits } });
   if (outcome.outcome !== "refused" || privileges.readsAll || GENERAL_REFUSALS.has(outcome.code)) return outcome;
   const reason = `The cluster does not accept this change (${outcome.code}). The reason may quote what ${name} cannot read. Ask an administrator.`;
   return { ...outcome, reason };
+}
+
+/** The user has read a redacted CIB. A placeholder must not replace a secret, and a right guess must not pass as no change. */
+async function requireNoSecret({ name, privileges, call }: Limited, edits: readonly CibEdit[]): Promise<void> {
+  if (JSON.stringify(edits).includes(BLOT)) throw denial(name, privileges, `write "${BLOT}" in the place of a secret`);
+
+  const judgement = new Privileges((await call("cib-query", {})).element, privileges.rules).judge(edits);
+  if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
 }

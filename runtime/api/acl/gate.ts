@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { Privileges } from "../../model/acl/privileges.ts";
-import { type AclUser, isExempt, rulesOf } from "../../model/acl/rules.ts";
+import { type AclUser, isExempt, METRICS_USER, rulesOf } from "../../model/acl/rules.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { findGroupIds, findGroupNames } from "../../os/system-names.ts";
@@ -42,7 +42,7 @@ export class AclGate {
   /** If not, nothing else of this class is needed. */
   appliesTo({ caller, actsAs }: Identity): boolean {
     if (isPrivileged(caller) && (actsAs === undefined || isExempt(actsAs))) return false;
-    return propertiesOf(this.#host.cib, momentNow()).aclsEnforced;
+    return this.#isEnforced;
   }
 
   /** @throws SystoleError `not-allowed` */
@@ -57,7 +57,19 @@ export class AclGate {
 
     const user = await this.#userOf(identity);
     if (user === undefined) return await call(method, params);
-    return await callLimited({ name: user.name, privileges: this.#privilegesOf(user), call }, method, params);
+
+    const privileges = this.#privilegesOf(user);
+    const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
+    return await callLimited({ name: user.name, privileges, call: limited }, method, params);
+  }
+
+  /** The metrics have no authentication, so an administrator decides by a role whether anybody may read them. */
+  get allowsMetrics(): boolean {
+    return !this.#isEnforced || this.#privilegesOf({ name: METRICS_USER, groups: [] }).readsAll;
+  }
+
+  get #isEnforced(): boolean {
+    return propertiesOf(this.#host.cib, momentNow()).aclsEnforced;
   }
 
   async shows(identity: Identity, event: ClusterEvent): Promise<boolean> {

@@ -7,10 +7,11 @@ import type { ApiMethod, ApiParams, ApiResult } from "../../protocol/control/sch
 /** The others concern the connection, so the server handles them itself. */
 export type HandledMethod = Exclude<ApiMethod, "subscribe" | "look-only" | "act-as">;
 
-/** Runs a handler, without regard to ACLs. */
+/** Runs a handler, without regard to ACLs. `isRedacted`: it answers as to a read-only caller. */
 export type Call = <Method extends HandledMethod>(
   method: Method,
   params: ApiParams<Method>,
+  isRedacted?: boolean,
 ) => ApiResult<Method> | Promise<ApiResult<Method>>;
 
 export interface Limited {

@@ -36,7 +36,7 @@ const POLICIES: { readonly [Method in HandledMethod]: Policy<Method> } = {
     ...READS_ALL,
     otherwise: async ({ privileges, name, call }, { section }) => {
       const { version, element } = await call("cib-query", {});
-      const view = privileges.view(element);
+      const view = privileges.markedView(element);
       const shown = section === undefined ? view : childNamed(view, section);
       if (shown === undefined || !privileges.readsSomething) throw denial(name, privileges, `read the ${section ?? "CIB"}`);
       return { version, element: shown };

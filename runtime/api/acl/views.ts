@@ -20,9 +20,9 @@ export async function limitedStatus(
     ...given({
       standing,
       quorum,
-      pending: pending && { ...pending, resources: pending.resources.filter((id) => privileges.sees(id)) },
+      pending: pending && visibleWork(privileges, pending, report),
     }),
-    cib: privileges.view(report.cib),
+    cib: privileges.markedView(report.cib),
     transport: { name: report.transport.name, links: [], peers: [] },
     plugins: { confinement: report.plugins.confinement, held: report.plugins.held, used: [] },
     inFlight: [],
@@ -30,6 +30,15 @@ export async function limitedStatus(
     fencingHistory: [],
     stateDirectory: "",
   };
+}
+
+type Pending = NonNullable<StatusReport["pending"]>;
+
+/** A wait must outlast hidden work, which may be what a visible resource waits for. */
+function visibleWork(privileges: Privileges, pending: Pending, { fencingHistory }: StatusReport): Pending {
+  const resources = pending.resources.filter((id) => privileges.sees(id));
+  const isFencing = fencingHistory.some(({ state }) => state === "pending");
+  return { resources, complete: pending.complete && resources.length === pending.resources.length && !isFencing };
 }
 
 interface EventSubject {

@@ -14,6 +14,8 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
+import { requireWholeCib } from "../cib/whole.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { guessedActions } from "./pending-probes.ts";
 import type { Plan } from "./types.ts";
@@ -21,7 +23,9 @@ import type { Plan } from "./types.ts";
 /** Actions that the users of a service notice. */
 const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
 
+/** @throws SystoleError `not-allowed` if ACLs hide a part of the CIB */
 export function scheduleNow(cib: Element): Schedule {
+  requireWholeCib(cib);
   return schedule(cib, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone });
 }
 
@@ -39,6 +43,8 @@ export function scheduleChanged(before: Element, after: Element): Schedule {
 }
 
 export function planChange(before: Element, after: Element): Plan {
+  if (isPartialView(before)) return { actions: [], alreadyPlanned: [], deferred: [], probesPending: false, isUnknown: true };
+
   const present = scheduleNow(before);
   const planned = new Set(present.summary.flatMap(asPerformed).map(keyOf));
   const guesses = new Set(guessedActions(before, present).flatMap(asPerformed).map(keyOf));
@@ -99,6 +105,9 @@ export function interruptedBy(actions: readonly PlannedAction[]): string[] {
 
 /** @throws SystoleError if the cluster would refuse this CIB */
 export function requireValid(cib: Element): void {
+  // References to hidden elements would count as errors.
+  if (isPartialView(cib)) return;
+
   const error = validateCib(cib).find(({ severity }) => severity === "error");
   if (error !== undefined) throw invalidData({ relayed: error.code }, `It would be refused: ${problemText(error)}`);
 }

@@ -1,6 +1,7 @@
 // Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose their fencing.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { Reason } from "../../services/scheduler/result.ts";
@@ -15,6 +16,8 @@ const STARTS: ReadonlySet<string> = new Set(["start", "migrate_from"]);
 
 /** The most severe first. */
 export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk[] {
+  if (isPartialView(change.before)) return [];
+
   const epochMs = Date.now();
   const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
   const before = at(change.before);

@@ -71,6 +71,8 @@ export interface Plan {
   readonly deferred: readonly string[];
   /** The results of pending probes may change the plan. */
   readonly probesPending: boolean;
+  /** ACLs hide a part of the cluster, so no action can be predicted, and the lists are empty. */
+  readonly isUnknown?: true;
 }
 
 export interface Draft extends EditPlan, CibPair {

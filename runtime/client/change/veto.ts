@@ -14,8 +14,8 @@ import {
   type Switchover,
   switchoversOf,
 } from "../../services/switchovers.ts";
-import { callAgent, describeAgent } from "../agent-requests.ts";
-import type { Session } from "../session.ts";
+import { type AgentCaller, callAgent, describeAgent } from "../agent-requests.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import type { Goal } from "../wait/goal.ts";
 import type { PreviewOptions } from "./types.ts";
 
@@ -46,13 +46,16 @@ interface VetoOptions extends PreviewOptions {
  * @throws SystoleError `vetoed`, or `veto-unknown` if an agent that has a veto could not be reached
  */
 export async function checkVetoes(
-  session: Session,
+  session: AgentCaller,
   before: Element,
   after: Element,
   options: VetoOptions,
   goal?: Goal,
 ): Promise<void> {
   if (options.forceSwitchover || changesOnlyDrbdFences(before, after)) return;
+  // The node asks in place of a client that cannot plan (api/acl/veto.ts).
+  if (isPartialView(before)) return;
+
   const promoted = await promotedWithVeto(session, clusterStatus(before).resources);
   if (promoted.length === 0) return;
   // The scheduler is large.
@@ -71,7 +74,7 @@ export async function checkVetoes(
 
 /** Returns the error that `checkVetoes` would throw. */
 export async function previewVeto(
-  session: Session,
+  session: AgentCaller,
   before: Element,
   after: Element,
   { forceSwitchover, onProgress }: PreviewOptions,
@@ -94,7 +97,7 @@ export function isVeto({ code }: SystoleError): boolean {
 }
 
 /** Agents without a veto are not called, so a busy one delays nothing. */
-async function promotedWithVeto(session: Session, resources: readonly ResourceStatus[]): Promise<Vetoer[]> {
+async function promotedWithVeto(session: AgentCaller, resources: readonly ResourceStatus[]): Promise<Vetoer[]> {
   const found: Vetoer[] = [];
   for (const { id, agent, activities, members } of resources) {
     found.push(...(await promotedWithVeto(session, members)));
@@ -108,7 +111,7 @@ async function promotedWithVeto(session: Session, resources: readonly ResourceSt
   return found;
 }
 
-function isRelayed({ hello }: Session, verb: string): boolean {
+function isRelayed({ hello }: AgentCaller, verb: string): boolean {
   return verb === "veto" || (hello.featureLevel ?? 0) >= STOP_VETO_FEATURE_LEVEL;
 }
 
@@ -123,7 +126,7 @@ function stopQuestion({ resource, node, stopping }: ReplicaStop): Question {
   return { resource, node, call, what: `allow a stop on ${stopping.join(", ")}`, risk: "blocking writes" };
 }
 
-async function requestConsent(session: Session, question: Question, options: VetoOptions): Promise<void> {
+async function requestConsent(session: AgentCaller, question: Question, options: VetoOptions): Promise<void> {
   const { resource, node, call, what, risk } = question;
   const outcome = await callAgent(session, { resource, node, call, timeoutMs: VETO_TIMEOUT_MS });
   if (outcome.outcome === "done") return;

@@ -1,6 +1,7 @@
 // Collects all that explains one resource, from a single reading of the CIB. Secrets are redacted.
 
 import { given } from "../../kernel/objects.ts";
+import { isPartialView, PLAN_UNKNOWN } from "../../model/acl/partial.ts";
 import { baseId, type ConfiguredResource, primitivesOf } from "../../model/cib/resources.ts";
 import { type DependencyGraph, dependencyGraph } from "../../model/dependencies.ts";
 import { findStatus } from "../../model/edits/move.ts";
@@ -69,6 +70,8 @@ export async function inspectResource(connection: Connection, id: string): Promi
 }
 
 export function placementOf({ cib, status }: Omit<Readings, "definitions">, id: string): Placement {
+  if (isPartialView(cib)) return { lines: [{ depth: 0, text: PLAN_UNKNOWN }], rejected: [] };
+
   try {
     const report = reportOn(cib, Math.floor(status.epochMs / 1_000), { resource: id, brief: true });
     const hasFailed = (instance: string, node: string): boolean =>

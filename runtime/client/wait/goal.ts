@@ -100,7 +100,7 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
     return place === "absent" ? isThere || isStuck || meant.length === 0 : !isThere;
   });
   if (missing === undefined) return [];
-  const [instance] = reportOn(now.cib, now.moment.nowEpochSeconds, { resource, node }).instances;
+  const [instance] = now.isPartial ? [] : reportOn(now.cib, now.moment.nowEpochSeconds, { resource, node }).instances;
   const [there] = instance?.nodes ?? [];
   const cause = (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
   const because = cause === undefined ? "" : `, because ${cause.text}`;

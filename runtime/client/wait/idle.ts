@@ -1,6 +1,7 @@
 // Waits until the cluster has nothing left to do, whoever has caused the work.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -30,7 +31,7 @@ export function pendingWork({ cib, epochMs, standing, pending, fencingHistory }:
     ...(pending?.complete === false ? ["waiting for the state of another node"] : []),
     ...fencingHistory.filter(({ state }) => state === "pending").map(({ target }) => `fencing of ${target}`),
     ...(pending?.resources ?? []).map((resource) => `an operation of ${resource}`),
-    ...plannedWork(cib, epochMs),
+    ...(isPartialView(cib) ? [] : plannedWork(cib, epochMs)),
   ];
 }
 
@@ -43,7 +44,10 @@ export async function awaitIdle(connection: Connection, timeoutMs: number): Prom
   let dueAtMs: number | undefined;
   for await (const _ of watch(connection, { timeoutMs, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
     const askedMs = performance.now();
-    work = pendingWork(await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS }));
+    const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    work = pendingWork(report);
+    // Without a plan, the pause between two operations looks idle.
+    if (isPartialView(report.cib)) quietMs = STABLE_MS;
     if (work.length > 0) [quietMs, dueAtMs] = [STABLE_MS, undefined];
     else if (dueAtMs === undefined) dueAtMs = performance.now() + quietMs;
     else if (askedMs >= dueAtMs) break;

@@ -1,6 +1,7 @@
 // A snapshot of the cluster for waiting: what runs where, and what the scheduler would do next.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import {
@@ -89,13 +90,20 @@ export class Snapshot {
     return this.#configured.get(primitive);
   }
 
+  /** ACLs hide a part of the CIB. Then nothing counts as planned, and only what is observed decides. */
+  get isPartial(): boolean {
+    return isPartialView(this.cib);
+  }
+
   planned(primitive: string): PrimitivePlan {
+    if (this.isPartial) return { placements: [], actions: [] };
     this.#plan ??= this.#schedule(false);
     return byPrimitive(this.#plan).get(primitive) ?? { placements: [], actions: [] };
   }
 
   /** Describes the cycle of orderings that keeps required actions out of the plan, if there is one. */
   blockingCycle(): string | undefined {
+    if (this.isPartial) return undefined;
     this.#plan ??= this.#schedule(false);
     return this.#plan.problems.find(({ code }) => code === "order-circle")?.text;
   }

@@ -9,6 +9,7 @@ import { runInSlices } from "../../os/concurrency.ts";
 import { hasCode, orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { readFencingBoard } from "../fencing.ts";
 import { queryReport } from "../session.ts";
@@ -45,6 +46,7 @@ export async function whatIfAssuming(
   if (options.readDevices !== false) await renewChecks(connection);
 
   const present = await joinedReport(connection);
+  requireWholeCib(present.cib);
   const report = { ...present, cib: assume(present.cib) };
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;

@@ -11,6 +11,7 @@ import { resourcePlaces } from "../edits/plan.ts";
 import { restartedResource } from "../edits/restart.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import { withHiddenParts } from "./hidden.ts";
+import { markedPartial } from "./partial.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
 import { deniedWrite } from "./writes.ts";
@@ -41,7 +42,21 @@ export class Privileges {
 
   /** A denial that matches nothing now may match in the history, so none is allowed. */
   get readsAll(): boolean {
-    return this.#rights.access !== "deny" && this.rules.every(({ kind }) => kind !== "deny");
+    return this.#rights.inherited !== undefined && this.readsSomething && this.rules.every(({ kind }) => kind !== "deny");
+  }
+
+  /** Something of the present CIB is hidden. */
+  get isPartial(): boolean {
+    return !this.#rights.isAllReadable;
+  }
+
+  /** Who may define a resource can run programs as root, so nothing is gained by a redaction. */
+  get readsSecrets(): boolean {
+    const defines = (rights: Rights): boolean =>
+      /^(resources|group|clone|master|bundle|primitive|template)$/.test(rights.element.name) &&
+      (rights.access === "write" || (!rights.isUniform && rights.children.some(defines)));
+    const resources = this.#rights.child("configuration")?.child("resources");
+    return this.writesAll || (resources !== undefined && defines(resources));
   }
 
   get writesAll(): boolean {
@@ -65,12 +80,17 @@ export class Privileges {
           steps.some(({ name }) => Object.hasOwn(GRAMMAR, name) && !ALSO_IN_STATUS.includes(name)),
       ) === true;
     const isGranted = this.#rights.child("status")?.access === "write";
-    return isGranted && this.rules.every((rule) => rule.kind === "write" || isOutside(rule));
+    return isGranted && this.rules.every((rule) => rule.kind === "write" || rule.shows !== undefined || isOutside(rule));
   }
 
   /** The readable part of this CIB, or of another version of it. */
   view(cib = this.cib): Element {
     return (cib === this.cib ? this.#rights : rightsIn(cib, this.rules)).view() ?? element("cib");
+  }
+
+  /** The view for a client, which must know that it cannot plan with it. */
+  markedView(cib: Element): Element {
+    return this.isPartial ? markedPartial(this.view(cib)) : this.view(cib);
   }
 
   /** Whether the user can read the resource and its history. */

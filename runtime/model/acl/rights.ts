@@ -5,12 +5,14 @@
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { selectBySteps } from "../xpath/select.ts";
 import type { Permission, Rule } from "./rules.ts";
+import type { Extent } from "./tag-view.ts";
 
 const PRECEDENCE: Readonly<Record<Permission, number>> = { read: 0, write: 1, deny: 2 };
 
 /** The matches at and below an element, by the index of the child. */
 interface Matches {
   kind?: Permission;
+  shows?: Extent;
   readonly below: Map<number, Matches>;
 }
 
@@ -18,21 +20,24 @@ interface Matches {
 export class Rights {
   readonly element: Element;
   readonly access: Permission;
+  /** The access to descendants that no rule matches. Undefined if no rule covers them. */
+  readonly inherited: Permission | undefined;
   readonly #matches: Matches | undefined;
 
-  constructor(one: Element, matches: Matches | undefined, inherited: Permission) {
+  constructor(one: Element, matches: Matches | undefined, above: Permission | undefined) {
     this.element = one;
-    this.access = matches?.kind ?? inherited;
+    this.inherited = matches?.kind ?? above ?? (matches?.shows === "subtree" ? "read" : undefined);
+    this.access = this.inherited ?? (matches?.shows === undefined ? "deny" : "read");
     this.#matches = matches;
   }
 
   get children(): Rights[] {
-    return this.element.children.map((child, at) => new Rights(child, this.#matches?.below.get(at), this.access));
+    return this.element.children.map((child, at) => new Rights(child, this.#matches?.below.get(at), this.inherited));
   }
 
   /** Everything below has the same access. */
   get isUniform(): boolean {
-    return (this.#matches?.below.size ?? 0) === 0;
+    return (this.#matches?.below.size ?? 0) === 0 && this.access === (this.inherited ?? "deny");
   }
 
   get isAllWritable(): boolean {
@@ -65,19 +70,20 @@ export class Rights {
 /** A rule that cannot be evaluated might restrict anything, so it leaves no access at all. */
 export function rightsIn(cib: Element, rules: readonly Rule[]): Rights {
   const root: Matches = { below: new Map() };
-  for (const { kind, paths } of rules) {
-    if (paths === undefined) return new Rights(cib, undefined, "deny");
-    for (const steps of paths) for (const position of selectBySteps(cib, steps)) addMatch(root, position, kind);
+  for (const rule of rules) {
+    if (rule.paths === undefined) return new Rights(cib, undefined, "deny");
+    for (const steps of rule.paths) for (const position of selectBySteps(cib, steps)) addMatch(root, position, rule);
   }
-  return new Rights(cib, root, "deny");
+  return new Rights(cib, root, undefined);
 }
 
-function addMatch(root: Matches, position: readonly number[], kind: Permission): void {
+function addMatch(root: Matches, position: readonly number[], { kind, shows }: Rule): void {
   let matches = root;
   for (const index of position) {
     const next = matches.below.get(index) ?? { below: new Map() };
     matches.below.set(index, next);
     matches = next;
   }
-  if (matches.kind === undefined || PRECEDENCE[kind] > PRECEDENCE[matches.kind]) matches.kind = kind;
+  if (shows !== undefined) matches.shows = matches.shows === "subtree" ? "subtree" : shows;
+  else if (matches.kind === undefined || PRECEDENCE[kind] > PRECEDENCE[matches.kind]) matches.kind = kind;
 }

@@ -4,9 +4,13 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configSection } from "../cib/sections.ts";
 import { type Condition, parseSelector, type Step } from "../xpath/parse.ts";
+import { type Extent, tagView, VIEW_PREFIX } from "./tag-view.ts";
 
 /** First feature level that enforces ACLs. */
 export const ACL_FEATURE_LEVEL = 6;
+
+/** Whoever scrapes the metrics counts as this user. */
+export const METRICS_USER = "systole-metrics";
 
 export type Permission = "read" | "write" | "deny";
 
@@ -15,6 +19,8 @@ export interface Rule {
   readonly kind: Permission;
   /** The alternatives. Undefined if the permission cannot be evaluated. */
   readonly paths: readonly (readonly Step[])[] | undefined;
+  /** Set for a rule that only shows what no other rule covers. */
+  readonly shows?: Extent;
 }
 
 export interface AclUser {
@@ -44,7 +50,7 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
   const acls = configSection(cib, "acls");
   const rulesOfAll = (subjects: readonly Element[]): Rule[] =>
     [...new Set(subjects.flatMap(roleIdsOf))].flatMap((id) =>
-      childrenNamed(childNamed(acls, "acl_role", id), "acl_permission").map(ruleOf),
+      childrenNamed(childNamed(acls, "acl_role", id), "acl_permission").flatMap(rulesIn),
     );
 
   const allGroups = childrenNamed(acls, "acl_group");
@@ -57,17 +63,26 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
   return [...own, ...possible];
 }
 
-const parsed = new WeakMap<Element, Rule>();
+const parsed = new WeakMap<Element, readonly Rule[]>();
+
+function rulesIn(permission: Element): readonly Rule[] {
+  const rules = parsed.get(permission) ?? viewRules(permission) ?? [ruleOf(permission)];
+  parsed.set(permission, rules);
+  return rules;
+}
+
+function viewRules({ attributes: { id = "", kind, xpath } }: Element): Rule[] | undefined {
+  if (!id.startsWith(VIEW_PREFIX) || kind !== "read" || xpath !== "/cib") return undefined;
+
+  const view = tagView(id.slice(VIEW_PREFIX.length));
+  return (["element", "subtree"] as const).flatMap((shows) =>
+    view[shows].map((path) => ({ id, kind, shows, paths: parseSelector(path) })),
+  );
+}
 
 export function ruleOf(permission: Element): Rule {
   const { id = "", kind } = permission.attributes;
-  const rule: Rule = parsed.get(permission) ?? {
-    id,
-    kind: kind === "read" || kind === "write" ? kind : "deny",
-    paths: pathsOf(permission),
-  };
-  parsed.set(permission, rule);
-  return rule;
+  return { id, kind: kind === "read" || kind === "write" ? kind : "deny", paths: pathsOf(permission) };
 }
 
 /** `attribute` selects the elements that have it. It does not limit the permission to that attribute. */

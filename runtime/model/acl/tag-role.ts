@@ -1,6 +1,4 @@
 // The role that lets a user operate the resources of a tag, and the edits of the `acl` commands.
-//
-// The role is made of ordinary permissions. They look the tag up each time, so they follow its changes, also under Pacemaker.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
@@ -11,15 +9,11 @@ import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { type EditResult, freshId, plan } from "../edits/plan.ts";
 import { findTag } from "../edits/tag.ts";
-import { CLUSTER_SECRET, RECORD_PREFIX, WEB_PREFIX } from "../records/safety-state.ts";
-import { isExempt, type Permission, roleIdsOf, subjectOf } from "./rules.ts";
+import { isExempt, roleIdsOf, subjectOf } from "./rules.ts";
+import { tagWrites, VIEW_PREFIX } from "./tag-view.ts";
 
 const ACLS: CibPath = [{ name: "configuration" }, { name: "acls" }];
 const ROLE_PREFIX = "systole-operate-";
-const CONFIGURATION = "/cib/configuration";
-const NODE_STATE = "/cib/status/node_state";
-/** The names of the node attributes that are about one resource begin with these. */
-const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
 
 export interface AclEntry {
   readonly kind: "user" | "group";
@@ -30,51 +24,15 @@ export interface AclEntry {
   readonly roles: readonly string[];
 }
 
-const startsWithAny = (attribute: string, prefixes: readonly string[]): string =>
-  prefixes.map((prefix) => `starts-with(@${attribute},'${prefix}')`).join(" or ");
-
-function permissionsFor(tag: string): (readonly [name: string, kind: Permission, xpath: string])[] {
-  const members = `${CONFIGURATION}/tags/tag[@id='${tag}']/obj_ref/@id`;
-  const resources = `${CONFIGURATION}/resources//*[@id=${members}]`;
-  const ids = [members, `${resources}/group/@id`, `${resources}//primitive/@id`];
-  const isOwn = (id: string): string => ids.map((path) => `${id}=${path}`).join(" or ");
-  const isInstance = (id: string): string => `${isOwn(id)} or ${isOwn(`substring-before(${id},':')`)}`;
-  const templates = `@id=${resources}/@template or @id=${resources}//primitive/@template`;
-  const attributes = `${NODE_STATE}/transient_attributes/*/nvpair`;
-  const records = startsWithAny("name", [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name]);
-  const devices = `${CONFIGURATION}/resources//primitive[@class='stonith']`;
-  const locations = `${CONFIGURATION}/constraints/rsc_location[${isOwn("@rsc")}]`;
-  // Without probes, a resource could run twice.
-  const moves = `${locations}[${startsWithAny("id", ["cli-prefer-", "cli-ban-"])}][not(@resource-discovery or @rsc-pattern)]`;
-  const options = "nvpair[@name='target-role' or @name='systole-restarted'][not(@id-ref)]";
-
-  return [
-    ["cluster", "read", "/cib"],
-    ["rest", "deny", `${CONFIGURATION} | ${NODE_STATE}/* | ${devices}/* | ${moves}/resource_set`],
-    // A command needs these to predict what the cluster does, and so to wait for it.
-    ["settings", "read", ["nodes", "rsc_defaults", "op_defaults"].map((name) => `${CONFIGURATION}/${name}`).join(" | ")],
-    ["properties", "read", `${CONFIGURATION}/crm_config/*/nvpair[not(${records})] | ${CONFIGURATION}/crm_config/*/rule`],
-    ["devices", "read", devices],
-    ["attributes", "read", `${attributes}[not(${startsWithAny("name", RESOURCE_ATTRIBUTES)})]`],
-    ["tag", "read", `${CONFIGURATION}/tags/tag[@id='${tag}']`],
-    ["resources", "read", `${resources} | ${CONFIGURATION}/resources/template[${templates}] | ${locations}`],
-    ["history", "read", `${NODE_STATE}/lrm/lrm_resources/lrm_resource[${isInstance("@id")}]`],
-    ...RESOURCE_ATTRIBUTES.map((prefix) => {
-      const rest = `substring-after(@name,'${prefix}')`;
-      const xpath = `${attributes}[${isInstance(rest)} or ${isOwn(`substring-before(${rest},'#')`)}]`;
-      return [prefix.slice(0, -1), "read", xpath] as const;
-    }),
-    ["operate", "write", `${resources}//meta_attributes/${options}`],
-    ["move", "write", moves],
-  ];
-}
-
+/** It has no denial, so it takes nothing away from the user's other roles. */
 function roleFor(tag: string): Element {
-  const id = `${ROLE_PREFIX}${tag}`;
-  const permissions = permissionsFor(tag).map(([name, kind, xpath], at) =>
-    element("acl_permission", { id: `systole-permission-${at}-${tag}`, kind, xpath, description: name }),
+  const description = "Systole limits this to the resources with the tag, and the state of the nodes";
+  const view = element("acl_permission", { id: `${VIEW_PREFIX}${tag}`, kind: "read", xpath: "/cib", description });
+  const writes = Object.entries(tagWrites(tag)).map(([name, xpath]) =>
+    element("acl_permission", { id: `systole-permission-${name}-${tag}`, kind: "write", xpath }),
   );
-  return element("acl_role", { id, description: `Operates the resources with the tag ${tag}` }, permissions);
+  const attributes = { id: `${ROLE_PREFIX}${tag}`, description: `Operates the resources with the tag ${tag}` };
+  return element("acl_role", attributes, [view, ...writes]);
 }
 
 function subjectsOf(cib: Element): Element[] {
@@ -114,8 +72,6 @@ export function grantEdits(cib: Element, user: string, tag: string): EditResult 
   ];
 
   const notes: string[] = [];
-  if (roleIdsOf(target).some((id) => !id.startsWith(ROLE_PREFIX)))
-    notes.push(`${user} has other roles. This one denies the rest of the configuration, which may override them.`);
   if (!propertiesOf(cib, lastWritten(cib)).aclsEnforced) {
     const command = commandLine("property", "set", "enable-acl", "true");
     notes.push(`ACLs are not enforced yet. After "${command}", users without a role have no access, except root.`);

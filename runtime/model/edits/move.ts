@@ -1,6 +1,6 @@
 // `resource move` and `resource clear`: location constraints with cli-prefer- and cli-ban- ids, compatible with Pacemaker's crm_resource.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
@@ -38,6 +38,19 @@ export function moveConstraints(cib: Element, id: string): readonly Element[] {
 function nodeOf(location: Element): string | undefined {
   const expression = childNamed(childNamed(location, "rule"), "expression");
   return location.attributes["node"] ?? expression?.attributes["value"];
+}
+
+/** The move of a promoted role that a change brings in, if any. */
+export function addedPromotion(before: Element, after: Element): { resource: string; node: string } | undefined {
+  const old = configSection(before, "constraints");
+  for (const location of childrenNamed(configSection(after, "constraints"), "rsc_location")) {
+    const { id = "", rsc: resource } = location.attributes;
+    const { role = "", score = "" } = (childNamed(location, "rule") ?? location).attributes;
+    const [node, earlier] = [nodeOf(location), childNamed(old, "rsc_location", id)];
+    if (resource === undefined || node === undefined || !/^(promoted|master)$/i.test(role) || score.startsWith("-")) continue;
+    if (earlier === undefined || !sameElement(earlier, location)) return { resource, node };
+  }
+  return undefined;
 }
 
 function deletion(location: Element): CibEdit {

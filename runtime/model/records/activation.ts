@@ -63,7 +63,7 @@ const LATE_OPTIONS: readonly LateOption[] = [
   {
     names: ["enable-acl"],
     wasIgnored: (value) => isTrue(value),
-    effect: "users and console tokens have only the access that the ACLs give them",
+    effect: "users, console tokens and the metrics have only the access that the ACLs give them",
   },
 ];
 

@@ -1,0 +1,73 @@
+// What belongs to the resources of a tag, as XPaths. They look the tag up each time, so they follow its changes.
+
+import { UNFENCED } from "../cib/unfenced-mode.ts";
+import { ACTIVATION_PREFIX } from "../records/activation.ts";
+import { CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE } from "../records/node-records.ts";
+
+/**
+ * With the tag, the id of the permission to read `/cib` that is limited to `tagView`.
+ * Ordinary permissions could show a node without its history only by a denial, which would override the user's other roles.
+ */
+export const VIEW_PREFIX = "systole-view-";
+
+/** How much of a selected element is shown. */
+export type Extent = "element" | "subtree";
+
+const CONFIGURATION = "/cib/configuration";
+const NODE_STATE = "/cib/status/node_state";
+/** The names of the node attributes that are about one resource begin with these. */
+const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
+/** Without these, the status would be wrong. Any other attribute or record may be about any resource. */
+const NODE_ATTRIBUTES = ["standby", "maintenance", "shutdown", "terminate", CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE];
+const RECORDS = ["systole-voters", "systole-arbiter", "systole-pair", UNFENCED, ACTIVATION_PREFIX];
+
+const startsWithAny = (operand: string, prefixes: readonly string[]): string =>
+  prefixes.map((prefix) => `starts-with(${operand},'${prefix}')`).join(" or ");
+
+function pathsOf(tag: string) {
+  const members = `${CONFIGURATION}/tags/tag[@id='${tag}']/obj_ref/@id`;
+  const resources = `${CONFIGURATION}/resources//*[@id=${members}]`;
+  const ids = [members, `${resources}/group/@id`, `${resources}//primitive/@id`];
+  const isOwn = (id: string): string => ids.map((path) => `${id}=${path}`).join(" or ");
+  return { resources, isOwn, locations: `${CONFIGURATION}/constraints/rsc_location[${isOwn("@rsc")}]` };
+}
+
+/** What a start, a stop, a restart and a move write. No parameter and no agent: those would amount to root. */
+export function tagWrites(tag: string): { readonly operate: string; readonly move: string } {
+  const { resources, locations } = pathsOf(tag);
+  const isMove = startsWithAny("@id", ["cli-prefer-", "cli-ban-", "cli-handover-"]);
+  return {
+    operate: `${resources}//meta_attributes/nvpair[@name='target-role' or @name='systole-restarted'][not(@id-ref)]`,
+    // Without probes, a resource could run twice.
+    move: `${locations}[${isMove}][not(@resource-discovery or @rsc-pattern)]`,
+  };
+}
+
+/** The resources with their history, and what a status needs of the cluster around them. */
+export function tagView(tag: string): Readonly<Record<Extent, readonly string[]>> {
+  const { resources, isOwn, locations } = pathsOf(tag);
+  const isInstance = (id: string): string => `${isOwn(id)} or ${isOwn(`substring-before(${id},':')`)}`;
+  const isNodeState = NODE_ATTRIBUTES.map((name) => `@name='${name}'`).join(" or ");
+  const [properties, nodes] = [`${CONFIGURATION}/crm_config/*`, `${CONFIGURATION}/nodes/node`];
+  const attributes = `${NODE_STATE}/transient_attributes/*/nvpair`;
+
+  return {
+    element: [
+      ...["/cib", "/cib/status", NODE_STATE, properties, nodes],
+      ...["crm_config", "nodes", "resources", "constraints"].map((name) => `${CONFIGURATION}/${name}`),
+      `${CONFIGURATION}/resources//primitive[@class='stonith']`,
+    ],
+    subtree: [
+      `${properties}/nvpair[not(starts-with(@name,'systole-')) or ${startsWithAny("@name", RECORDS)}] | ${properties}/rule`,
+      `${nodes}/instance_attributes/nvpair[${isNodeState}] | ${attributes}[${isNodeState}]`,
+      `${CONFIGURATION}/rsc_defaults | ${CONFIGURATION}/op_defaults | ${CONFIGURATION}/tags/tag[@id='${tag}']`,
+      `${resources} | ${locations}`,
+      `${CONFIGURATION}/resources/template[@id=${resources}/@template or @id=${resources}//primitive/@template]`,
+      `${NODE_STATE}/lrm/lrm_resources/lrm_resource[${isInstance("@id")}]`,
+      ...RESOURCE_ATTRIBUTES.map((prefix) => {
+        const rest = `substring-after(@name,'${prefix}')`;
+        return `${attributes}[${isInstance(rest)} or ${isOwn(`substring-before(${rest},'#')`)}]`;
+      }),
+    ],
+  };
+}
