@@ -2,9 +2,7 @@
 
 import { given } from "../kernel/objects.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
-import { ACL_FEATURE_LEVEL } from "../model/acl/rules.ts";
-import { type Moment, momentAt } from "../model/cib/moment.ts";
-import { propertiesOf } from "../model/cib/properties.ts";
+import { momentAt } from "../model/cib/moment.ts";
 import { sharedAddresses } from "../model/cib/virtual-ips.ts";
 import { failedFences } from "../model/status/risks.ts";
 import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
@@ -47,7 +45,6 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
       ...sharedPlugs(report.cib, moment, names),
       ...sharedAddresses(configurationAt(report.cib, moment)),
       ...pluginProblems(report),
-      ...unenforcedAcls(report, moment),
     ],
   };
   const status = yield* statusSteps(report.cib, report.standing, extras);
@@ -136,16 +133,6 @@ function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): st
   if (plugins.confinement === "sandboxed") return problems;
   const open = `Plugins are not sandboxed on ${node.name}: there is no Deno for this platform. They run in ${plugins.held} and may do what this node may do. Install Systole with its optional package deno, or set "sandbox": { "requireSandbox": true } to run none.`;
   return [open, ...problems];
-}
-
-/** ACLs cannot be enabled with such a member, but one may join later. */
-function unenforcedAcls({ cib, standing, nodes }: StatusReport, moment: Moment): string[] {
-  const older = standing?.view.members.filter(({ featureLevel }) => featureLevel < ACL_FEATURE_LEVEL) ?? [];
-  if (older.length === 0 || !propertiesOf(cib, moment).aclsEnforced) return [];
-  return older.map(({ id }) => {
-    const name = nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-    return `${name} runs an older release, which does not enforce the ACLs for its users and its console. Upgrade it.`;
-  });
 }
 
 function problemsOf(report: StatusReport): string[] {

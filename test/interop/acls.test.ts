@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatXml, parseXml, parseXmlFragment } from "../../runtime/compat/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
-import { type Element, element, withAttributes, withChildren } from "../../runtime/kernel/cib/element.ts";
+import { type Element, element, sameElement, withAttributes, withChildren } from "../../runtime/kernel/cib/element.ts";
 import { elementAt, formatPath, stepOf } from "../../runtime/kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../runtime/kernel/messages.ts";
 import { Privileges } from "../../runtime/model/acl/privileges.ts";
@@ -23,6 +23,8 @@ import { role, sampleCib } from "../unit/model/acl/sample.ts";
 const skip = requires({ cibadmin: "pacemaker-cli-utils" });
 const COMBINATIONS = 1_000;
 const DENIED = 4;
+/** Release 2.1.5 crashes on some denials of nested elements. Such a combination is replaced by another. */
+const CRASHED = "no verdict";
 
 const XPATHS = [
   ...["/cib", "/", "/cib/configuration", "//resources", "//constraints", "//nodes", "//crm_config", "/cib/status"],
@@ -112,15 +114,20 @@ function randomWrite(random: Random, cib: Element): Write {
   if (kind === "delete") return { kind, edit: { edit: "delete", path }, args: ["-D", "-A", formatPath(path)] };
   if (kind === "create") {
     const added = parseXmlFragment(random.pick(ADDITIONS[target.name] ?? []));
-    return { kind, edit: { edit: "put", parent: path, element: added }, args: at("-C", added) };
+    // --create takes only a section. An element within one is added by a modification of its parent.
+    const parent = formatXml(element(target.name, { id: target.attributes["id"] }, [added]));
+    const args = path.length === 2 ? ["-C", "-o", target.name, "-X", formatXml(added)] : ["-M", "-X", parent];
+    return { kind, edit: { edit: "put", parent: path, element: added }, args };
   }
 
   const names = target.name === "nvpair" ? ["value", "value", "name"] : ["description", "type"];
   const attributes = { [random.pick(names)]: random.pick(["Stopped", "target-role"]) };
   const wanted = kind === "move" ? withChildren(target, target.children.toReversed()) : withAttributes(target, attributes);
-  const edit = { edit: "put", parent: path.slice(0, -1), element: wanted } as const;
+  if (sameElement(wanted, target)) return randomWrite(random, cib);
+  if (kind !== "modify") return { kind, edit: { edit: "put", parent: path.slice(0, -1), element: wanted }, args: at("-R", wanted) };
+
   const update = element(target.name, { id: target.attributes["id"], ...attributes });
-  return { kind, edit, args: kind === "modify" ? ["-M", "-X", formatXml(update)] : at("-R", wanted) };
+  return { kind, edit: { edit: "set", path, attributes }, args: ["-M", "-X", formatXml(update)] };
 }
 
 /** Each element and each attribute, with its path. cibadmin maintains the attributes of <cib>. */
@@ -132,6 +139,7 @@ function factsOf({ name, attributes, children }: Element, above = ""): string[] 
 
 /** Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/acls.md lists these. */
 function causeOfStrictness(before: Element, after: Element, rules: readonly Rule[], kind: string): string {
+  if (deniedWrite(before, after, rules) === undefined) return "names hidden content";
   if (kind === "move") return "order";
   const withoutReads = rules.filter((rule) => rule.kind !== "read");
   const denial = deniedWrite(before, after, withoutReads);
@@ -144,53 +152,63 @@ function causeOfStrictness(before: Element, after: Element, rules: readonly Rule
   return "unexplained";
 }
 
+type Cibadmin = (args: readonly string[]) => { status: number | null; stdout: string; stored: () => Element };
+
+function outcomeOfRead(privileges: Privileges, cibadmin: Cibadmin): string {
+  const { status, stdout } = cibadmin(["-Q"]);
+  if (status === null) return CRASHED;
+
+  const theirs = new Set(status === 0 ? factsOf(parseXml(stdout)) : []);
+  const ours = privileges.readsSomething ? factsOf(privileges.view()) : [];
+  if (!ours.every((fact) => theirs.has(fact))) return "LAXER read";
+  if (new Set(ours).size === theirs.size) return "same view";
+  return privileges.rules.some(({ shows }) => shows) ? "stricter: view of a tag" : "stricter: unexplained";
+}
+
+function outcomeOfWrite(privileges: Privileges, cibadmin: Cibadmin, { kind, edit, args }: Write): string {
+  const { cib, rules } = privileges;
+  const { status, stored } = cibadmin(args);
+  if (status === null) return CRASHED;
+
+  // It may drop a denied part and still exit with 0.
+  const after = edited(cib, [edit]);
+  const isDone = status === 0 && isEquivalent(stored(), after);
+  const judgement = privileges.judge([edit]);
+  if ("denied" in judgement) return isDone ? `stricter: ${causeOfStrictness(cib, after, rules, kind)}` : "both deny";
+  return isDone && isEquivalent(edited(cib, judgement.edits), after) ? "both allow" : `LAXER ${args.join(" ")}`;
+}
+
 test("generated rules and requests: nothing is allowed or shown that cibadmin denies", { skip }, (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-acls-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const [file, user] = [join(directory, "cib.xml"), systemUser()];
-  const cibadmin = (args: readonly string[]) => {
+  const cibadmin: Cibadmin = (args) => {
     const env = { PATH: process.env["PATH"], CIB_file: file, CIB_user: user.name };
-    const result = spawnSync("cibadmin", args, { env, encoding: "utf8" });
-    assert.ok(result.status === 0 || result.status === DENIED, `${args.join(" ")}: ${result.stderr}`);
-    return result;
-  };
-
-  const outcomeOf = (random: Random, cib: Element): string => {
-    const rules = rulesOf(cib, user);
-    if (random.chance(0.35)) {
-      const { status, stdout } = cibadmin(["-Q"]);
-      const theirs = new Set(status === 0 ? factsOf(parseXml(stdout)) : []);
-      const privileges = new Privileges(cib, rules);
-      const ours = privileges.readsSomething ? factsOf(privileges.view()) : [];
-      if (!ours.every((fact) => theirs.has(fact))) return "LAXER read";
-      return new Set(ours).size === theirs.size ? "same view" : "stricter: unexplained";
-    }
-
-    const { kind, edit, args } = randomWrite(random, cib);
-    const after = edited(cib, [edit]);
-    // It may drop a denied part and still exit with 0.
-    const isDone = cibadmin(args).status === 0 && isEquivalent(parseXml(readFileSync(file, "utf8")), after);
-    if (deniedWrite(cib, after, rules) === undefined) return isDone ? "both allow" : `LAXER ${args.join(" ")}`;
-    return isDone ? `stricter: ${causeOfStrictness(cib, after, rules, kind)}` : "both deny";
+    const { status, signal, stdout, stderr } = spawnSync("cibadmin", args, { cwd: directory, env, encoding: "utf8" });
+    assert.ok(status === 0 || status === DENIED || signal !== null, `${args.join(" ")}: ${status} ${stderr}`);
+    return { status, stdout, stored: () => parseXml(readFileSync(file, "utf8")) };
   };
 
   const counts = new Map<string, number>();
-  const findings: string[] = [];
-  for (let seed = 1; seed <= COMBINATIONS; seed += 1) {
+  const countOf = (outcome: string): number => counts.get(outcome) ?? 0;
+  for (let seed = 1; seed <= COMBINATIONS + countOf(CRASHED); seed += 1) {
     const random = new Random(`acls ${seed}`);
     const cib = randomCib(random, user);
     writeFileSync(file, formatXml(cib));
-    const outcome = outcomeOf(random, cib);
-    counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
-    if (/LAXER|unexplained/.test(outcome))
-      findings.push(`seed ${seed}: ${outcome} ${/<acls>.*<\/acls>/s.exec(formatXml(cib))?.[0].slice(0, 1_500)}`);
+
+    const privileges = new Privileges(cib, rulesOf(cib, user));
+    const outcome = random.chance(0.35)
+      ? outcomeOfRead(privileges, cibadmin)
+      : outcomeOfWrite(privileges, cibadmin, randomWrite(random, cib));
+    counts.set(outcome, countOf(outcome) + 1);
+    assert.doesNotMatch(outcome, /LAXER|unexplained/, `seed ${seed}: ${outcome} ${/<acls>.*<\/acls>/s.exec(formatXml(cib))}`);
+    assert.ok(countOf(CRASHED) < COMBINATIONS / 10, "cibadmin seldom crashes");
   }
 
   t.diagnostic(`${JSON.stringify(Object.fromEntries(counts))}, with the groups [${user.groups.join()}]`);
-  assert.deepEqual(findings, []);
-  const agreed = ["same view", "both allow", "both deny"].map((outcome) => counts.get(outcome) ?? 0);
-  assert.ok(Math.min(...agreed) > COMBINATIONS / 10, "each outcome is exercised");
-  assert.ok(agreed.reduce((sum, count) => sum + count) > COMBINATIONS * 0.93, "we are seldom stricter");
+  const agreed = ["same view", "both allow", "both deny"].map(countOf);
+  assert.ok(Math.min(...agreed) > COMBINATIONS / 6, "each outcome is exercised");
+  assert.ok(agreed.reduce((sum, count) => sum + count) > COMBINATIONS * 0.9, "we are seldom stricter");
 });
 
 function isEquivalent(one: Element, other: Element): boolean {

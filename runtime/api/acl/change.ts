@@ -1,9 +1,6 @@
 // `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies it to no other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
-import { Privileges } from "../../model/acl/privileges.ts";
-import { BLOT } from "../../model/secrets.ts";
 import { requireConsent } from "./veto.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -29,9 +26,12 @@ export async function limitedChange(
     return await call("cib-change", { ...options, change: { ...change, edits: [] } });
   }
 
-  const judgement = privileges.judge(change.edits);
+  const redacted = privileges.readsSecrets ? undefined : await call("cib-query", { section: "configuration" });
+  if (redacted !== undefined && !isSameConfiguration(redacted.version, current))
+    return await call("cib-change", { ...options, change: { ...change, base, edits: [] } });
+
+  const judgement = privileges.judge(change.edits, redacted?.element);
   if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
-  if (!privileges.readsSecrets) await requireNoSecret(limited, change.edits);
 
   const edited = privileges.isPartial ? applyEdits(privileges.cib, judgement.edits) : undefined;
   if (edited?.ok) await requireConsent(limited, edited.cib);
@@ -40,12 +40,4 @@ export async function limitedChange(
   if (outcome.outcome !== "refused" || privileges.readsAll || GENERAL_REFUSALS.has(outcome.code)) return outcome;
   const reason = `The cluster does not accept this change (${outcome.code}). The reason may quote what ${name} cannot read. Ask an administrator.`;
   return { ...outcome, reason };
-}
-
-/** The user has read a redacted CIB. A placeholder must not replace a secret, and a right guess must not pass as no change. */
-async function requireNoSecret({ name, privileges, call }: Limited, edits: readonly CibEdit[]): Promise<void> {
-  if (JSON.stringify(edits).includes(BLOT)) throw denial(name, privileges, `write "${BLOT}" in the place of a secret`);
-
-  const judgement = new Privileges((await call("cib-query", {})).element, privileges.rules).judge(edits);
-  if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
 }

@@ -13,6 +13,7 @@ import { planChange, settledCib } from "../change/plan.ts";
 import type { ApplyOptions, CibPair, PreviewOptions } from "../change/types.ts";
 import { previewVeto } from "../change/veto.ts";
 import { checkArguments } from "../check-arguments.ts";
+import { requireWholeCib } from "../cib/whole.ts";
 import { queryCib, type Session } from "../session.ts";
 import { SIGNATURES } from "../signatures.ts";
 import { WAIT_TIMEOUT_MS } from "../wait/await-goal.ts";
@@ -95,6 +96,7 @@ interface PlannedStep extends CibPair {
 /** Plans all steps, so that what the last one would refuse is refused before the first. */
 async function planSteps(session: Session, id: string, ignoreFailedReload: boolean) {
   const { cib } = await queryCib(session);
+  requireWholeCib(cib);
   let now = snapshotOf(cib);
   const subject = subjectOf(now, id);
 

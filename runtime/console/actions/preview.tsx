@@ -12,7 +12,7 @@ const INTERRUPTIONS: Readonly<Record<string, string>> = { Stop: "Stops", Demote:
 
 /** Without `isPlanned`, the lack of steps does not mean that nothing follows. */
 export function PreviewBody({ preview, isPlanned }: { preview: ActionPreview; isPlanned: boolean }) {
-  const { unchanged, veto, risks, warnings, notes, steps, diff, command } = preview;
+  const { unchanged, veto, risks, warnings, notes, steps, isUnknown, diff, command } = preview;
   return (
     <>
       {unchanged !== undefined && (
@@ -33,7 +33,8 @@ export function PreviewBody({ preview, isPlanned }: { preview: ActionPreview; is
       ))}
       {(unchanged === undefined || notes.length > 0) && (
         <Section title="What follows" aside={unchanged === undefined && <Impact steps={steps} />}>
-          {unchanged === undefined && isPlanned && <Steps steps={steps} />}
+          {unchanged === undefined && isPlanned && !isUnknown && <Steps steps={steps} />}
+          {isUnknown && <p>This cannot be predicted, because ACLs hide a part of the cluster from you.</p>}
           {notes.map((text) => (
             <p key={text} class="muted small-text">
               {text}

@@ -14,7 +14,9 @@ import { withHiddenParts } from "./hidden.ts";
 import { markedPartial } from "./partial.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
-import { deniedWrite } from "./writes.ts";
+import { withSecrets } from "./secrets.ts";
+import { mapChildren } from "../cib/sections.ts";
+import { type Denial, deniedWrite } from "./writes.ts";
 
 /** The elements of the configuration that also occur in the status. */
 const ALSO_IN_STATUS: readonly string[] = ["instance_attributes", "nvpair"];
@@ -123,29 +125,40 @@ export class Privileges {
     return text.split(/[^\p{L}\p{N}_.-]+/u).some(isHidden);
   }
 
-  /** The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules allow it. */
-  judge(edits: readonly CibEdit[]): Judgement {
+  /**
+   * The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules allow it.
+   * `redacted`: the <configuration> from which the view was made, if the user does not read secrets.
+   */
+  judge(edits: readonly CibEdit[], redacted?: Element): Judgement {
     const [ofStatus, others] = [edits.filter(isStatusEdit), edits.filter((edit) => !isStatusEdit(edit))];
     if (ofStatus.length > 0 && !this.writesStatus && !this.#areOwnRestarts(ofStatus))
       return { denied: "change the status section" };
 
-    const whole = this.#forWholeCib(others);
+    const whole = this.#forWholeCib(others, redacted);
     if ("denied" in whole) return whole;
     const edited = applyEdits(this.cib, whole.edits);
     if (!edited.ok) return { denied: "make this change, which does not fit the configuration" };
 
     const denial = deniedWrite(this.cib, edited.cib, this.rules);
-    if (denial !== undefined) return { denied: `${denial.action} ${formatPath(denial.path)}` };
+    if (denial !== undefined) return judgementOf(denial);
     return { edits: [...whole.edits, ...ofStatus] };
   }
 
-  #forWholeCib(edits: readonly CibEdit[]): Judgement {
-    if (edits.length === 0 || this.#rights.isAllReadable) return { edits };
+  #forWholeCib(edits: readonly CibEdit[], redacted: Element | undefined): Judgement {
+    if (edits.length === 0 || (redacted === undefined && !this.isPartial)) return { edits };
 
-    const wanted = applyEdits(this.view(), edits);
-    const whole = wanted.ok ? withHiddenParts(this.#rights, wanted.cib) : undefined;
+    const shown = mapChildren(this.cib, (child) => (child.name === "configuration" ? (redacted ?? child) : child));
+    const rights = rightsIn(shown, this.rules);
+    const wanted = applyEdits(rights.view() ?? element("cib"), edits);
+    const merged = wanted.ok ? withHiddenParts(rights, wanted.cib) : undefined;
+    if (merged === undefined) return { denied: "change what it cannot read" };
+
+    // Otherwise the right guess of a secret would pass, as no change.
+    const denial = deniedWrite(shown, merged, this.rules);
+    if (denial !== undefined) return judgementOf(denial);
+    const whole = withSecrets(this.cib, shown, merged);
     const configuration = childNamed(whole, "configuration");
-    if (whole === undefined || configuration === undefined) return { denied: "change what it cannot read" };
+    if (whole === undefined || configuration === undefined) return { denied: "write a placeholder in place of a secret" };
 
     const direct = applyEdits(this.cib, edits);
     if (direct.ok && sameElement(direct.cib, whole)) return { edits };
@@ -167,6 +180,10 @@ export class Privileges {
     const found = path?.reduce<Rights | undefined>((parent, step) => parent?.child(step.name, step.id), this.#rights);
     return found?.access === "deny" ? undefined : found;
   }
+}
+
+function judgementOf({ action, path }: Denial): Judgement {
+  return { denied: `${action} ${formatPath(path)}` };
 }
 
 /** The id of a denied element is visible if it encloses something readable. */

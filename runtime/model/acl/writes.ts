@@ -49,10 +49,10 @@ function deniedBetween(before: Rights, after: Rights, path: CibPath): Denial | u
     if (denial !== undefined) return denial;
   }
 
-  // Order has meaning, as in a group. Only the children that the user may write can move.
-  const isFixed = (key: string): boolean => fresh.has(key) && old.has(key) && old.get(key)?.access !== "write";
-  const order = [...fresh.keys()].filter(isFixed);
-  return [...old.keys()].filter(isFixed).every((key, at) => key === order[at]) ? undefined : { action: "reorder", path };
+  // Order has meaning, as in a group, and concerns all of the children.
+  const order = [...fresh.keys()].filter((key) => old.has(key));
+  const isInOrder = [...old.keys()].filter((key) => fresh.has(key)).every((key, at) => key === order[at]);
+  return isInOrder || before.isAllWritable ? undefined : { action: "reorder", path };
 }
 
 function deniedCreation(created: Rights, path: CibPath): Denial | undefined {

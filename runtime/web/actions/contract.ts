@@ -110,6 +110,8 @@ export interface ActionPreview {
   /** Absent for an action that is no change of the configuration. */
   readonly diff?: RedactedDiff;
   readonly steps: readonly Step[];
+  /** ACLs hide a part of the cluster, so no step can be predicted. */
+  readonly isUnknown?: true;
   readonly risks: readonly { readonly code: string; readonly text: string }[];
   readonly warnings: readonly string[];
   readonly notes: readonly string[];

@@ -69,7 +69,7 @@ async function changeFindings(cluster: Cluster, action: ChangeAction, secrets: S
   const { approval, edits, summary, risks, veto, warnings, deferred, notes } = review;
   return {
     ...approval,
-    ...given({ unchanged: edits.length === 0 ? summary : undefined, veto: veto?.message }),
+    ...given({ unchanged: edits.length === 0 ? summary : undefined, veto: veto?.message, isUnknown: review.isUnknown }),
     diff: await redactedDiff(cluster.connection, review),
     steps: stepsOf(review),
     risks,
@@ -85,6 +85,7 @@ async function cleanupFindings({ connection }: Cluster, resource: string): Promi
   return {
     harms: harmsOf(plan).map(({ key }) => key),
     steps: stepsOf(plan),
+    ...given({ isUnknown: plan.isUnknown }),
     risks: [],
     warnings: [],
     notes: [`${what} The cluster then probes it again, and acts on what it finds.`],
