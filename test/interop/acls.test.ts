@@ -174,8 +174,10 @@ function outcomeOfWrite(privileges: Privileges, cibadmin: Cibadmin, { kind, edit
   const after = edited(cib, [edit]);
   const isDone = status === 0 && isEquivalent(stored(), after);
   const judgement = privileges.judge([edit]);
-  if ("denied" in judgement) return isDone ? `stricter: ${causeOfStrictness(cib, after, rules, kind)}` : "both deny";
-  return isDone && isEquivalent(edited(cib, judgement.edits), after) ? "both allow" : `LAXER ${args.join(" ")}`;
+  // For the user, a hidden element does not exist, so its deletion does nothing.
+  const ours = "denied" in judgement ? cib : edited(cib, judgement.edits);
+  if (sameElement(ours, cib)) return isDone ? `stricter: ${causeOfStrictness(cib, after, rules, kind)}` : "both deny";
+  return isDone && isEquivalent(ours, after) ? "both allow" : `LAXER ${args.join(" ")}`;
 }
 
 test("generated rules and requests: nothing is allowed or shown that cibadmin denies", { skip }, (t) => {

@@ -1,0 +1,138 @@
+// What a user's rules allow: views, edits made for a view, and the role of a tag.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { childNamed, type Element, element, sameElement } from "../../../../runtime/kernel/cib/element.ts";
+import type { CibEdit, CibPath } from "../../../../runtime/kernel/messages.ts";
+import { isPartialView } from "../../../../runtime/model/acl/partial.ts";
+import { Privileges } from "../../../../runtime/model/acl/privileges.ts";
+import { type AclUser, rulesOf } from "../../../../runtime/model/acl/rules.ts";
+import { aclEntries, grantEdits, revokeEdits } from "../../../../runtime/model/acl/tag-role.ts";
+import { moveEdits } from "../../../../runtime/model/edits/move.ts";
+import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
+import { restartEdits } from "../../../../runtime/model/edits/restart.ts";
+import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
+import { cibForAnn, role, sampleCib } from "./sample.ts";
+
+const ANN: AclUser = { name: "ann", groups: [] };
+const privilegesIn = (cib: Element, user = ANN) => new Privileges(cib, rulesOf(cib, user));
+const editsOf = (result: EditResult) => ("edits" in result ? result.edits : assert.fail(result.refused));
+const configurationOf = (cib: Element) => childNamed(cib, "configuration") ?? assert.fail();
+const withTag = (cib = sampleCib()) => edited(cib, editsOf(grantEdits(cib, "ann", "shop")));
+
+/** `resources/group=site`, below <configuration>. */
+function pathOf(text: string): CibPath {
+  const steps = text.split("/").map((step) => step.split("="));
+  return [{ name: "configuration" }, ...steps.map(([name = "", id]) => (id === undefined ? { name } : { name, id }))];
+}
+
+const set = (path: string, attributes: Record<string, string>): CibEdit => ({ edit: "set", path: pathOf(path), attributes });
+const put = (path: string, xml: string): CibEdit => ({ edit: "put", parent: pathOf(path), element: parseXmlFragment(xml) });
+
+function edited(cib: Element, edits: readonly CibEdit[]): Element {
+  const result = applyEdits(cib, edits);
+  return result.ok ? result.cib : assert.fail(result.reason);
+}
+
+/** As Pacemaker's commands do: edits the text of the view, and sends it whole. */
+function replacement(view: Element, from: string, to: string): CibEdit[] {
+  const text = formatXml(configurationOf(view));
+  assert.ok(text.includes(from), from);
+  return [{ edit: "replace-configuration", element: parseXmlFragment(text.replace(from, to)) }];
+}
+
+const WEB = "resources/group=site/primitive=web";
+
+test("the role of a tag shows its resources and the nodes, and nothing else", () => {
+  const ann = privilegesIn(withTag());
+  const view = formatXml(ann.view());
+  for (const part of ['"web-port"', '"site-n1"', "fail-count-web", '"web_last_0"', 'in_ccm="true"', '"standby"'])
+    assert.ok(view.includes(part), part);
+  assert.doesNotMatch(view, /\bdb|kiwi|mail|acl_/);
+
+  assert.deepEqual([ann.readsMembership, ann.readsAll, ann.readsSecrets, ann.writesStatus], [true, false, false, false]);
+  assert.deepEqual(["site", "web", "ip", "db"].map((id) => ann.operates(id)), [true, true, true, false]);
+  assert.equal(ann.defines("web"), false);
+  assert.equal(isPartialView(ann.markedView(ann.cib)), true);
+});
+
+test("the role of a tag stops, moves and restarts, and cannot make the cluster run anything else", () => {
+  const ann = privilegesIn(withTag());
+  const isAllowed = (edits: readonly CibEdit[]) => "edits" in ann.judge(edits);
+  assert.ok(isAllowed([set(`${WEB}/meta_attributes=web-m/nvpair=web-role`, { value: "Stopped" })]));
+  assert.ok(isAllowed(editsOf(moveEdits(ann.view(), "site", { to: "n1" }))));
+  assert.ok(isAllowed(editsOf(restartEdits(ann.view(), "web", "now"))));
+  assert.ok(!isAllowed(editsOf(restartEdits(ann.cib, "db", "now"))));
+
+  const denied = [
+    set(WEB, { type: "Other" }),
+    set(`${WEB}/instance_attributes=web-i/nvpair=web-port`, { value: "81" }),
+    set(`${WEB}/meta_attributes=web-m/nvpair=web-role`, { name: "remote-node" }),
+    set(`${WEB}/meta_attributes=web-m/nvpair=web-role`, { "id-ref": "db-password" }),
+    put(`${WEB}/instance_attributes=web-i`, '<nvpair id="x" name="target-role" value="1"/>'),
+    put(WEB, '<meta_attributes id="x" id-ref="db-m"/>'),
+    put(WEB, '<operations><op id="x" name="monitor" interval="1"/></operations>'),
+    put("resources/group=site", '<primitive id="x" class="ocf" provider="p" type="Shell"/>'),
+    put("constraints", '<rsc_location id="cli-ban-db" rsc="db" node="n1" score="-INFINITY"/>'),
+    put("constraints", '<rsc_location id="cli-ban-x" rsc="web" node="n1" score="0" resource-discovery="never"/>'),
+    put("tags/tag=shop", '<obj_ref id="db"/>'),
+    put("acls", '<acl_target id="eve"><role id="systole-operate-shop"/></acl_target>'),
+    set("crm_config/cluster_property_set=options/nvpair=on", { value: "false" }),
+  ];
+  for (const edit of denied) assert.ok(!isAllowed([edit]), JSON.stringify(edit));
+});
+
+test("the role of a tag neither narrows another role, nor lifts its denials", () => {
+  assert.equal(privilegesIn(withTag(cibForAnn('write xpath="/cib"'))).writesAll, true);
+
+  const reader = privilegesIn(withTag(cibForAnn('read xpath="/cib"')));
+  assert.deepEqual([reader.readsAll, reader.operates("web"), reader.operates("db")], [true, true, false]);
+  assert.equal(isPartialView(reader.markedView(reader.cib)), false);
+
+  assert.equal(privilegesIn(withTag(cibForAnn('write reference="db"'))).defines("db"), true);
+  assert.doesNotMatch(formatXml(privilegesIn(withTag(cibForAnn('deny reference="web-i"'))).view()), /web-port/);
+});
+
+test("a revocation undoes a grant", () => {
+  const granted = withTag();
+  assert.deepEqual(aclEntries(granted), [{ kind: "user", name: "ann", tags: ["shop"], roles: [] }]);
+  assert.ok(sameElement(edited(granted, editsOf(revokeEdits(granted, "ann", "shop"))), sampleCib()));
+  assert.ok("refused" in grantEdits(granted, "root", "shop") && "refused" in grantEdits(granted, "ann", "absent"));
+});
+
+test("a replacement keeps what is hidden or redacted", () => {
+  for (const other of ['read reference="1"', 'read xpath="/cib"']) {
+    const ann = privilegesIn(withTag(cibForAnn(other)));
+    const { shown } = createCibRedactor(configurationOf(ann.cib), new Set(["port"]));
+    const redacted = shown(ann.cib);
+    const judge = (from: string, to: string) => ann.judge(replacement(ann.view(redacted), from, to), configurationOf(redacted));
+
+    const pair = '"web-role" name="target-role" value=';
+    const stop = judge(`${pair}"Started"`, `${pair}"Stopped"`);
+    const expected = edited(ann.cib, [set(`${WEB}/meta_attributes=web-m/nvpair=web-role`, { value: "Stopped" })]);
+    assert.ok("edits" in stop && sameElement(edited(ann.cib, stop.edits), expected));
+    assert.deepEqual(judge('"port" value="******"', '"port" value="80"'), judge('"port" value="******"', '"port" value="81"'));
+  }
+});
+
+test("a placeholder is never stored", () => {
+  const ann = privilegesIn(cibForAnn('read xpath="/cib"', 'write reference="db-password"'));
+  const redacted = createCibRedactor(configurationOf(ann.cib), new Set()).shown(configurationOf(ann.cib));
+  const judge = (attributes: Record<string, string>) =>
+    ann.judge([set("resources/primitive=db/instance_attributes=db-i/nvpair=db-password", attributes)], redacted);
+  assert.ok("edits" in judge({ value: "new" }));
+  assert.ok("denied" in judge({ value: "******1" }));
+  assert.ok("denied" in judge({ name: "visible" }));
+});
+
+test("what cannot be evaluated fails closed", () => {
+  assert.equal(privilegesIn(cibForAnn('write xpath="/cib"', 'deny xpath="//primitive[1]"')).readsSomething, false);
+
+  const roles = role("all", ['write xpath="/cib"']) + role("no-db", ['deny reference="db"']);
+  const cib = sampleCib(`${roles}<acl_target id="ann"><role id="all"/></acl_target><acl_group id="new"><role id="no-db"/></acl_group>`);
+  assert.equal(privilegesIn(cib).sees("db"), true);
+  assert.equal(privilegesIn(cib, { ...ANN, hasUnknownGroups: true }).sees("db"), false);
+  assert.deepEqual(privilegesIn(cib, { name: "eve", groups: [] }).view(), element("cib"));
+});
