@@ -5,6 +5,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "n
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { connect } from "../../runtime/client/mod.ts";
+import { createSession, type ServiceRequest, sendRequest } from "../../runtime/client/session.ts";
+import { createSession, type ServiceRequest, sendRequest } from "../../runtime/client/session.ts";
 import { connectAs } from "../../runtime/web/feed/node-connection.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
@@ -48,7 +50,10 @@ async function begin(t: TestContext) {
 
   const withEntries = (name: string, entries: readonly string[]): void =>
     writeFileSync(join(node.directory, name), `${entries.join("\n")}\n${readFileSync(`/etc/${name}`, "utf8")}`);
-  withEntries("passwd", Object.entries(USERS).map(([name, id]) => `${name}:x:${id}:${ADMINS}::/:`));
+  withEntries(
+    "passwd",
+    Object.entries(USERS).map(([name, id]) => `${name}:x:${id}:${ADMINS}::/:`),
+  );
   withEntries("group", [`admins:x:${ADMINS}:`, `auditors:x:${AUDITORS}:bob`]);
 
   const [agents, state] = [join(cluster.directory, "resource.d"), join(cluster.directory, "web")];
@@ -115,7 +120,7 @@ async function usesPacemakerCommands({ run, isWebUp }: Lab): Promise<void> {
   await eventually(() => !isWebUp(), "web stops");
   await run("ann", "crm_resource -r web --meta -d target-role");
   await eventually(isWebUp, "web starts");
-  assert.match(await run("root", "cibadmin -Q"), new RegExp(`ledger-first.*auditor`, "s"));
+  assert.match(await run("root", "cibadmin -Q"), /ledger-first.*auditor/s);
   assert.equal(await run("root", "crm_resource -r web -g password"), `${PASSWORD}\n`);
 
   await run("ann", `crm_resource -r web -p password -v ${PASSWORD}`, INSUFFICIENT_PRIVILEGES);
@@ -133,8 +138,8 @@ async function usesLibrary(t: TestContext, { node }: Lab): Promise<void> {
 
   await ann.resources.move("web", { to: "n1" }).apply();
   await ann.resources.clear("web").apply();
-  const request = (body: object) => connection.call("request", { request: { id: "1", who: "ann", ...body } } as never);
-  assert.equal((await request({ request: "cleanup", resource: "web" })).outcome, "done");
+  const request = (body: ServiceRequest) => sendRequest(createSession(connection, "ann"), body);
+  await request({ request: "cleanup", resource: "web" });
   assertOnlyShop(JSON.stringify([pushed, await connection.call("events", { limit: 500 })]));
 
   const refused = [
@@ -152,7 +157,13 @@ async function usesLibrary(t: TestContext, { node }: Lab): Promise<void> {
 
 async function usesConsole(t: TestContext, { node, run, isWebUp }: Lab): Promise<void> {
   const { token } = JSON.parse(await run("root", "web token create ann --role administrator --json"));
-  const { url } = await spawnWeb((stop) => t.after(stop), "--socket", node.socketPath, "--dir", join(node.directory, "tokens"));
+  const { url } = await spawnWeb(
+    (stop) => t.after(stop),
+    "--socket",
+    node.socketPath,
+    "--dir",
+    join(node.directory, "tokens"),
+  );
   const headers = await logIn(url, token);
   const post = (path: string, body: object) => send(`${url}/api/${path}`, { headers, body });
   const feed = await openFeed(url, headers);
@@ -169,7 +180,7 @@ async function usesConsole(t: TestContext, { node, run, isWebUp }: Lab): Promise
   assert.equal(await perform({ action: "standby", node: "n1" }), "refused");
   assert.equal(await perform({ action: "stop", resource: "web" }), "done");
   assert.equal(isWebUp(), false);
-  assert.deepEqual((await post("resource-logs", { resource: "ledger" })).status === 200, false);
+  assert.equal((await post("query/history", {})).json.code, "not-allowed");
   assertOnlyShop(feed.text);
 }
 
@@ -211,7 +222,8 @@ test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e
     await run("ann", "status", NOT_ALLOWED);
 
     const denial = '<acl_role id="none"><acl_permission id="all" kind="deny" xpath="/cib"/></acl_role>';
-    const targets = '<acl_target id="root"><role id="none"/></acl_target><acl_target id="systole-metrics"><role id="auditor"/></acl_target>';
+    const targets =
+      '<acl_target id="root"><role id="none"/></acl_target><acl_target id="systole-metrics"><role id="auditor"/></acl_target>';
     await cluster.give(node, stored({ "enable-acl": "true" }).replace("</acls>", `${denial}${targets}</acls>`));
     assert.match(await run("root", "acl list"), /ACLs are enforced/);
     assert.equal(await scrape(), 200);

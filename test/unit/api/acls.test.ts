@@ -1,0 +1,91 @@
+// The gate of ACLs: who is exempt, which requests pass, and the vetoes that the node asks for.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { ROLES } from "../../../runtime/api/access.ts";
+import { AclGate, type Identity } from "../../../runtime/api/acl/gate.ts";
+import type { Call } from "../../../runtime/api/acl/limited.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
+import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
+import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
+import { FakeNode } from "../cli/fake-node.ts";
+import { cibForAnn, sampleCib } from "../model/acl/sample.ts";
+
+function identity(name: string, actsAs?: string): Identity {
+  return { caller: { role: "change", uid: name === "root" ? 0 : 54_001, user: `${name}@n1` }, groupIds: [], actsAs };
+}
+
+function withTag(cib: Element): Element {
+  const grant = grantEdits(cib, "ann", "shop");
+  const edited = applyEdits(cib, "edits" in grant ? grant.edits : assert.fail(grant.refused));
+  return edited.ok ? edited.cib : assert.fail(edited.reason);
+}
+
+const RUNS: Call = () => Promise.reject({ code: "ran" });
+
+test("acting as another user never widens access", async () => {
+  const gate = new AclGate({ cib: cibForAnn('write xpath="/cib"') });
+  const outcome = (who: Identity) => gate.call(who, "backup", {}, RUNS).catch(({ code }) => code);
+  assert.equal(gate.appliesTo(identity("root")), false);
+
+  const allowed = [identity("ann"), identity("root", "ann"), identity("systole-web", "ann")];
+  const denied = [identity("eve", "ann"), identity("eve", "root"), identity("root", "eve"), identity("systole-web")];
+  for (const who of allowed) assert.equal(await outcome(who), "ran", JSON.stringify(who));
+  for (const who of denied) assert.equal(await outcome(who), "not-allowed", JSON.stringify(who));
+});
+
+test("a request that is about no resource needs write access to everything", async () => {
+  const gate = new AclGate({ cib: withTag(cibForAnn('read xpath="/cib"', 'write xpath="//resources"')) });
+  for (const method of Object.keys(ROLES).filter(isMethod)) {
+    if (method === "subscribe" || method === "look-only" || method === "act-as" || ROLES[method] === "readOnly") continue;
+    if (["cib-change", "request", "agent-request", "resource-output"].includes(method)) continue;
+    await assert.rejects(gate.call(identity("ann"), method, {}, RUNS), { code: "not-allowed" }, method);
+  }
+});
+
+test("the metrics need a role once ACLs are enforced", () => {
+  assert.equal(new AclGate({ cib: sampleCib() }).allowsMetrics, false);
+  assert.equal(new AclGate({ cib: parseXml("<cib><configuration/></cib>") }).allowsMetrics, true);
+});
+
+const AGENT = 'class="ocf" provider="systole" type="pair"';
+
+function nodeState(id: number, operation: string, score: string): string {
+  const history = `<lrm_rsc_op id="db_last_0" operation="${operation}" interval="0" call-id="4" rc-code="0" op-status="0" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" transition-key="3:1:0:x"/>`;
+  return `<node_state id="${id}" uname="n${id}" in_ccm="true" crmd="online" join="member" expected="member">
+<transient_attributes id="${id}"><instance_attributes id="s${id}"><nvpair id="s${id}-m" name="master-db" value="${score}"/></instance_attributes></transient_attributes>
+<lrm id="${id}"><lrm_resources><lrm_resource id="db" ${AGENT}>${history}</lrm_resource></lrm_resources></lrm></node_state>`;
+}
+
+/** The primary of `db` is on n1, and follows `address`. Its agent vetoes everything. */
+async function moveAsAnn(t: TestContext, tagged: string, score: string, options: MoveOptions) {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  node.cib = withTag(
+    parseXml(`<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="7" num_updates="3" have-quorum="1" dc-uuid="1"><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="a" name="enable-acl" value="true"/><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
+<resources><clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes><primitive id="db" ${AGENT}/></clone>
+<primitive id="address" class="ocf" provider="systole" type="dummy"/></resources>
+<constraints><rsc_location id="home" rsc="address" node="n1" score="500"/><rsc_colocation id="c" rsc="dbs" rsc-role="Promoted" with-rsc="address" score="INFINITY"/></constraints>
+<tags><tag id="shop"><obj_ref id="${tagged}"/></tag></tags></configuration>
+<status>${nodeState(1, "promote", "100")}${nodeState(2, "start", score)}</status></cib>`),
+  );
+  node.described = node.described.slice(0, 1).map((one) => ({ ...one, name: "pair", reference: "ocf:systole:pair", verbs: ["veto"] }));
+  node.askAgent = () => ({ outcome: "refused", code: "agent-refused", reason: "it lags" });
+
+  const [who, handlers, move] = [identity("ann"), node.handlers(), moveEdits(node.cib, tagged, options)];
+  const change = { id: "1", who: "ann", why: "test", edits: "edits" in move ? move.edits : assert.fail(move.refused) };
+  return await new AclGate(node).call(who, "cib-change", { change }, (method, params) => handlers[method](params, who.caller));
+}
+
+test("the node asks for the vetoes that a user with a partial view cannot foresee", async (t) => {
+  assert.equal((await moveAsAnn(t, "address", "10", { to: "n1" })).outcome, "done");
+  await assert.rejects(moveAsAnn(t, "address", "10", { to: "n2" }), { code: "not-allowed", message: /^(?!.*(db|lags))/ });
+  // The constraint would start the switchover later.
+  const postponed = moveAsAnn(t, "dbs", "-INFINITY", { to: "n2", promoted: true });
+  await assert.rejects(postponed, { code: "not-allowed", message: /it lags/ });
+});
