@@ -108,7 +108,7 @@ async function operatesTag({ run, isWebUp, starts }: Lab): Promise<void> {
   assert.deepEqual([isWebUp(), starts()], [true, before + 1]);
   assert.equal(JSON.parse(await run("ann", "resource stop web --plan --json")).isUnknown, true);
 
-  await run("ann", "resource update web password=other", NOT_ALLOWED);
+  await run("ann", "resource update web --param password=other", NOT_ALLOWED);
   await run("ann", "standby n1", NOT_ALLOWED);
   await run("ann", "resource why web", NOT_ALLOWED);
 }
@@ -140,7 +140,7 @@ async function usesLibrary(t: TestContext, { node }: Lab): Promise<void> {
   await ann.resources.clear("web").apply();
   const request = (body: ServiceRequest) => sendRequest(createSession(connection, "ann"), body);
   await request({ request: "cleanup", resource: "web" });
-  assertOnlyShop(JSON.stringify([pushed, await connection.call("events", { limit: 500 })]));
+  assertOnlyShop(JSON.stringify([pushed, await connection.call("events", { limit: 500, sinceEpochMs: 0, untilEpochMs: Date.now() })]));
 
   const refused = [
     () => request({ request: "cleanup", resource: "ledger" }),
@@ -180,7 +180,7 @@ async function usesConsole(t: TestContext, { node, run, isWebUp }: Lab): Promise
   assert.equal(await perform({ action: "standby", node: "n1" }), "refused");
   assert.equal(await perform({ action: "stop", resource: "web" }), "done");
   assert.equal(isWebUp(), false);
-  assert.equal((await post("query/history", {})).json.code, "not-allowed");
+  assert.equal((await post("query/changes", {})).json.code, "not-allowed");
   assertOnlyShop(feed.text);
 }
 

@@ -7,7 +7,9 @@ import { AclGate, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { versionOf } from "../../../runtime/kernel/cib/version.ts";
+import type { ApiHandlers } from "../../../runtime/api/server.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
@@ -77,7 +79,9 @@ async function moveAsAnn(t: TestContext, tagged: string, score: string, options:
   node.described = node.described.slice(0, 1).map((one) => ({ ...one, name: "pair", reference: "ocf:systole:pair", verbs: ["veto"] }));
   node.askAgent = () => ({ outcome: "refused", code: "agent-refused", reason: "it lags" });
 
-  const [who, handlers, move] = [identity("ann"), node.handlers(), moveEdits(node.cib, tagged, options)];
+  const configuration = { version: versionOf(node.cib), element: childNamed(node.cib, "configuration") ?? node.cib };
+  const handlers: ApiHandlers = { ...node.handlers(), "cib-query": () => configuration };
+  const [who, move] = [identity("ann"), moveEdits(node.cib, tagged, options)];
   const change = { id: "1", who: "ann", why: "test", edits: "edits" in move ? move.edits : assert.fail(move.refused) };
   return await new AclGate(node).call(who, "cib-change", { change }, (method, params) => handlers[method](params, who.caller));
 }

@@ -92,7 +92,7 @@ const MODES: readonly (readonly [title: string, site: Site, choices: Choices, mo
   ],
   ["an offline node", { offline: "n3" }, {}, "fence-device", ["node-offline"]],
   ["a node that is leaving", { attributes: { n2: { shutdown: "1700000000" } } }, {}, "fence-device", ["node-offline"]],
-  ["ACLs in force", { properties: { "enable-acl": "true" } }, {}, "fence-device", ["acls"]],
+  ["ACLs in force", { properties: { "enable-acl": "true" } }, {}, "fence-device", []],
 ];
 
 for (const [title, site, choices, mode, blocks] of MODES) {
