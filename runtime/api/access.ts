@@ -126,7 +126,8 @@ export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
 
   const caller =
     uid === OWNER.uid ? OWNER : cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
-  if (role === "readOnly") return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller, groupIds };
+  if (role === "readOnly")
+    return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller, groupIds };
   return { pool: markOf(pid) === undefined ? "operators" : "agents", owner: pid, caller, groupIds };
 }
 

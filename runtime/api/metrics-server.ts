@@ -69,7 +69,11 @@ export function openMetricsServer(options: MetricsServerOptions): { close(): voi
       return;
     }
     if (isAllowed?.() === false) {
-      respond(response, 403, `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See "systole docs acls".\n`);
+      respond(
+        response,
+        403,
+        `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See "systole docs acls".\n`,
+      );
       return;
     }
     awaitingResponse.add(request.socket);

@@ -430,7 +430,10 @@ class Client implements EventListener, SlotHolder {
 
   #handle<Method extends HandledMethod>(method: Method, params: unknown, caller: Caller): unknown {
     const call: Call = (name, checked, isRedacted) =>
-      this.#options.handlers[name](checked, { ...(isRedacted ? withoutSecrets(caller) : caller), isLegacy: this.#level.isLegacy });
+      this.#options.handlers[name](checked, {
+        ...(isRedacted ? withoutSecrets(caller) : caller),
+        isLegacy: this.#level.isLegacy,
+      });
     return this.#acls.call(caller, method, validateParams(method, params), call);
   }
 

@@ -142,7 +142,13 @@ export async function renderPreview(io: CliIo, preview: Preview) {
   };
 }
 
-export async function planLines({ actions, alreadyPlanned, deferred, probesPending, isUnknown }: Plan): Promise<string[]> {
+export async function planLines({
+  actions,
+  alreadyPlanned,
+  deferred,
+  probesPending,
+  isUnknown,
+}: Plan): Promise<string[]> {
   if (isUnknown) return [PLAN_UNKNOWN];
 
   const { plannedLines } = await import("../compat/simulate/report.ts");

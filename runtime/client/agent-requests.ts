@@ -23,7 +23,10 @@ export interface AgentCaller {
 export type AgentDescription = ApiResult<"plugin-describe">["plugins"][number];
 
 /** `agent` is `ocf:systole:NAME`. Undefined if the connected node cannot load it, or not in time. */
-export async function describeAgent(connection: Pick<AgentCaller, "call">, agent: string): Promise<AgentDescription | undefined> {
+export async function describeAgent(
+  connection: Pick<AgentCaller, "call">,
+  agent: string,
+): Promise<AgentDescription | undefined> {
   try {
     const { plugins } = await connection.call("plugin-describe", { name: agent }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
     return plugins.find(({ problem }) => problem === undefined);

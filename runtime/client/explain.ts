@@ -2,7 +2,6 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { isPartialView, PLAN_UNKNOWN } from "../model/acl/partial.ts";
-import { requireWholeCib } from "./cib/whole.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
 import { failedFences } from "../model/status/risks.ts";
@@ -14,6 +13,7 @@ import { type FailureCheck, type ReportLine, reportLines } from "../services/sch
 import type { Planned } from "../services/scheduler/explain/remedies/smallest-change.ts";
 import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
+import { requireWholeCib } from "./cib/whole.ts";
 import type { Connection } from "./connection.ts";
 import { queryReport } from "./session.ts";
 import { statusOfReport } from "./status-of-report.ts";

@@ -122,9 +122,11 @@ function randomWrite(random: Random, cib: Element): Write {
 
   const names = target.name === "nvpair" ? ["value", "value", "name"] : ["description", "type"];
   const attributes = { [random.pick(names)]: random.pick(["Stopped", "target-role"]) };
-  const wanted = kind === "move" ? withChildren(target, target.children.toReversed()) : withAttributes(target, attributes);
+  const wanted =
+    kind === "move" ? withChildren(target, target.children.toReversed()) : withAttributes(target, attributes);
   if (sameElement(wanted, target)) return randomWrite(random, cib);
-  if (kind !== "modify") return { kind, edit: { edit: "put", parent: path.slice(0, -1), element: wanted }, args: at("-R", wanted) };
+  if (kind !== "modify")
+    return { kind, edit: { edit: "put", parent: path.slice(0, -1), element: wanted }, args: at("-R", wanted) };
 
   const update = element(target.name, { id: target.attributes["id"], ...attributes });
   return { kind, edit: { edit: "set", path, attributes }, args: ["-M", "-X", formatXml(update)] };
@@ -203,7 +205,11 @@ test("generated rules and requests: nothing is allowed or shown that cibadmin de
       ? outcomeOfRead(privileges, cibadmin)
       : outcomeOfWrite(privileges, cibadmin, randomWrite(random, cib));
     counts.set(outcome, countOf(outcome) + 1);
-    assert.doesNotMatch(outcome, /LAXER|unexplained/, `seed ${seed}: ${outcome} ${/<acls>.*<\/acls>/s.exec(formatXml(cib))}`);
+    assert.doesNotMatch(
+      outcome,
+      /LAXER|unexplained/,
+      `seed ${seed}: ${outcome} ${/<acls>.*<\/acls>/s.exec(formatXml(cib))}`,
+    );
     assert.ok(countOf(CRASHED) < COMBINATIONS / 10, "cibadmin seldom crashes");
   }
 

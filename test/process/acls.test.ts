@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { connect } from "../../runtime/client/mod.ts";
 import { createSession, type ServiceRequest, sendRequest } from "../../runtime/client/session.ts";
-import { createSession, type ServiceRequest, sendRequest } from "../../runtime/client/session.ts";
 import { connectAs } from "../../runtime/web/feed/node-connection.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
@@ -140,7 +139,12 @@ async function usesLibrary(t: TestContext, { node }: Lab): Promise<void> {
   await ann.resources.clear("web").apply();
   const request = (body: ServiceRequest) => sendRequest(createSession(connection, "ann"), body);
   await request({ request: "cleanup", resource: "web" });
-  assertOnlyShop(JSON.stringify([pushed, await connection.call("events", { limit: 500, sinceEpochMs: 0, untilEpochMs: Date.now() })]));
+  assertOnlyShop(
+    JSON.stringify([
+      pushed,
+      await connection.call("events", { limit: 500, sinceEpochMs: 0, untilEpochMs: Date.now() }),
+    ]),
+  );
 
   const refused = [
     () => request({ request: "cleanup", resource: "ledger" }),

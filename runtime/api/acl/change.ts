@@ -1,11 +1,11 @@
 // `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies it to no other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { requireConsent } from "./veto.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
+import { requireConsent } from "./veto.ts";
 
 /** Their reasons quote nothing of the CIB. */
 const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);

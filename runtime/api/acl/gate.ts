@@ -10,7 +10,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { type Caller, OWNER } from "../access.ts";
-import { type Call, type HandledMethod } from "./limited.ts";
+import type { Call, HandledMethod } from "./limited.ts";
 import { callLimited } from "./policy.ts";
 import { showsEvent } from "./views.ts";
 

@@ -38,7 +38,8 @@ const POLICIES: { readonly [Method in HandledMethod]: Policy<Method> } = {
       const { version, element } = await call("cib-query", {});
       const view = privileges.markedView(element);
       const shown = section === undefined ? view : childNamed(view, section);
-      if (shown === undefined || !privileges.readsSomething) throw denial(name, privileges, `read the ${section ?? "CIB"}`);
+      if (shown === undefined || !privileges.readsSomething)
+        throw denial(name, privileges, `read the ${section ?? "CIB"}`);
       return { version, element: shown };
     },
   },

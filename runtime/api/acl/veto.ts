@@ -2,7 +2,7 @@
 
 import { checkVetoes, isVeto } from "../../client/change/veto.ts";
 import type { MoveGoal } from "../../client/wait/goal.ts";
-import { type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURE_LEVEL } from "../../kernel/release.ts";
 import { addedPromotion } from "../../model/edits/move.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -14,7 +14,13 @@ export async function requireConsent({ name, privileges, call }: Limited, after:
   const goal: MoveGoal | undefined = promotion && { ...promotion, kind: "moved", place: "promoted", promoted: true };
   try {
     const hello = { featureLevel: FEATURE_LEVEL };
-    await checkVetoes({ who: name, hello, call: async (method, params) => await call(method, params) }, privileges.cib, after, {}, goal);
+    await checkVetoes(
+      { who: name, hello, call: async (method, params) => await call(method, params) },
+      privileges.cib,
+      after,
+      {},
+      goal,
+    );
   } catch (error) {
     if (!(error instanceof SystoleError) || !isVeto(error)) throw error;
     const text = privileges.mentionsHidden(error.message)

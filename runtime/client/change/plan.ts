@@ -5,6 +5,7 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
@@ -14,7 +15,6 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
-import { isPartialView } from "../../model/acl/partial.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { guessedActions } from "./pending-probes.ts";
@@ -43,7 +43,8 @@ export function scheduleChanged(before: Element, after: Element): Schedule {
 }
 
 export function planChange(before: Element, after: Element): Plan {
-  if (isPartialView(before)) return { actions: [], alreadyPlanned: [], deferred: [], probesPending: false, isUnknown: true };
+  if (isPartialView(before))
+    return { actions: [], alreadyPlanned: [], deferred: [], probesPending: false, isUnknown: true };
 
   const present = scheduleNow(before);
   const planned = new Set(present.summary.flatMap(asPerformed).map(keyOf));

@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -15,7 +16,6 @@ import {
   switchoversOf,
 } from "../../services/switchovers.ts";
 import { type AgentCaller, callAgent, describeAgent } from "../agent-requests.ts";
-import { isPartialView } from "../../model/acl/partial.ts";
 import type { Goal } from "../wait/goal.ts";
 import type { PreviewOptions } from "./types.ts";
 

@@ -7,5 +7,8 @@ import { SystoleError } from "../../os/errors.ts";
 /** @throws SystoleError `not-allowed` */
 export function requireWholeCib(cib: Element): void {
   if (isPartialView(cib))
-    throw new SystoleError("not-allowed", `${PLAN_UNKNOWN} Ask an administrator to run this, or for read access to the whole CIB.`);
+    throw new SystoleError(
+      "not-allowed",
+      `${PLAN_UNKNOWN} Ask an administrator to run this, or for read access to the whole CIB.`,
+    );
 }

@@ -69,7 +69,8 @@ export class Verdict {
     this.#last = this.#after;
     this.#scope = scopeOf(goal, this.#before, this.#after);
     this.#failures = new FailureLog(this.#before, this.#after);
-    if (this.#after.isPartial || this.#scope.judged.some((id) => isActivating(this.#after, id))) this.#observationMs = STABLE_MS;
+    if (this.#after.isPartial || this.#scope.judged.some((id) => isActivating(this.#after, id)))
+      this.#observationMs = STABLE_MS;
   }
 
   /** The incidents since the last call, including those that the cluster recovers from. */

@@ -5,7 +5,8 @@ import { childNamed, type Element, element, withAttributes, withChildren } from 
 /** On <status>, which no file that is applied brings back into the cluster. */
 const MARK = "systole-partial";
 
-export const PLAN_UNKNOWN = "ACLs hide a part of the cluster from you, so its decisions cannot be predicted or explained.";
+export const PLAN_UNKNOWN =
+  "ACLs hide a part of the cluster from you, so its decisions cannot be predicted or explained.";
 
 export function markedPartial(view: Element): Element {
   const status = withAttributes(childNamed(view, "status") ?? element("status"), { [MARK]: "true" });

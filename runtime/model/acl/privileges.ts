@@ -5,6 +5,7 @@ import { childNamed, type Element, element, sameElement } from "../../kernel/cib
 import { elementAt, formatPath } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
+import { mapChildren } from "../cib/sections.ts";
 import { metaTarget } from "../edits/meta.ts";
 import { readOption, setOption } from "../edits/options.ts";
 import { resourcePlaces } from "../edits/plan.ts";
@@ -15,7 +16,6 @@ import { markedPartial } from "./partial.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
 import { withSecrets } from "./secrets.ts";
-import { mapChildren } from "../cib/sections.ts";
 import { type Denial, deniedWrite } from "./writes.ts";
 
 /** The elements of the configuration that also occur in the status. */
@@ -44,7 +44,9 @@ export class Privileges {
 
   /** A denial that matches nothing now may match in the history, so none is allowed. */
   get readsAll(): boolean {
-    return this.#rights.inherited !== undefined && this.readsSomething && this.rules.every(({ kind }) => kind !== "deny");
+    return (
+      this.#rights.inherited !== undefined && this.readsSomething && this.rules.every(({ kind }) => kind !== "deny")
+    );
   }
 
   /** Something of the present CIB is hidden. */
@@ -82,7 +84,9 @@ export class Privileges {
           steps.some(({ name }) => Object.hasOwn(GRAMMAR, name) && !ALSO_IN_STATUS.includes(name)),
       ) === true;
     const isGranted = this.#rights.child("status")?.access === "write";
-    return isGranted && this.rules.every((rule) => rule.kind === "write" || rule.shows !== undefined || isOutside(rule));
+    return (
+      isGranted && this.rules.every((rule) => rule.kind === "write" || rule.shows !== undefined || isOutside(rule))
+    );
   }
 
   /** The readable part of this CIB, or of another version of it. */
@@ -158,7 +162,8 @@ export class Privileges {
     if (denial !== undefined) return judgementOf(denial);
     const whole = withSecrets(this.cib, shown, merged);
     const configuration = childNamed(whole, "configuration");
-    if (whole === undefined || configuration === undefined) return { denied: "write a placeholder in place of a secret" };
+    if (whole === undefined || configuration === undefined)
+      return { denied: "write a placeholder in place of a secret" };
 
     const direct = applyEdits(this.cib, edits);
     if (direct.ok && sameElement(direct.cib, whole)) return { edits };

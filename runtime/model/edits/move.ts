@@ -47,7 +47,8 @@ export function addedPromotion(before: Element, after: Element): { resource: str
     const { id = "", rsc: resource } = location.attributes;
     const { role = "", score = "" } = (childNamed(location, "rule") ?? location).attributes;
     const [node, earlier] = [nodeOf(location), childNamed(old, "rsc_location", id)];
-    if (resource === undefined || node === undefined || !/^(promoted|master)$/i.test(role) || score.startsWith("-")) continue;
+    if (resource === undefined || node === undefined || !/^(promoted|master)$/i.test(role) || score.startsWith("-"))
+      continue;
     if (earlier === undefined || !sameElement(earlier, location)) return { resource, node };
   }
   return undefined;

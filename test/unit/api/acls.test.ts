@@ -5,11 +5,11 @@ import { type TestContext, test } from "node:test";
 import { ROLES } from "../../../runtime/api/access.ts";
 import { AclGate, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
+import type { ApiHandlers } from "../../../runtime/api/server.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
-import type { ApiHandlers } from "../../../runtime/api/server.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
@@ -42,7 +42,8 @@ test("acting as another user never widens access", async () => {
 test("a request that is about no resource needs write access to everything", async () => {
   const gate = new AclGate({ cib: withTag(cibForAnn('read xpath="/cib"', 'write xpath="//resources"')) });
   for (const method of Object.keys(ROLES).filter(isMethod)) {
-    if (method === "subscribe" || method === "look-only" || method === "act-as" || ROLES[method] === "readOnly") continue;
+    if (method === "subscribe" || method === "look-only" || method === "act-as" || ROLES[method] === "readOnly")
+      continue;
     if (["cib-change", "request", "agent-request", "resource-output"].includes(method)) continue;
     await assert.rejects(gate.call(identity("ann"), method, {}, RUNS), { code: "not-allowed" }, method);
   }
@@ -76,19 +77,26 @@ async function moveAsAnn(t: TestContext, tagged: string, score: string, options:
 <tags><tag id="shop"><obj_ref id="${tagged}"/></tag></tags></configuration>
 <status>${nodeState(1, "promote", "100")}${nodeState(2, "start", score)}</status></cib>`),
   );
-  node.described = node.described.slice(0, 1).map((one) => ({ ...one, name: "pair", reference: "ocf:systole:pair", verbs: ["veto"] }));
+  node.described = node.described
+    .slice(0, 1)
+    .map((one) => ({ ...one, name: "pair", reference: "ocf:systole:pair", verbs: ["veto"] }));
   node.askAgent = () => ({ outcome: "refused", code: "agent-refused", reason: "it lags" });
 
   const configuration = { version: versionOf(node.cib), element: childNamed(node.cib, "configuration") ?? node.cib };
   const handlers: ApiHandlers = { ...node.handlers(), "cib-query": () => configuration };
   const [who, move] = [identity("ann"), moveEdits(node.cib, tagged, options)];
   const change = { id: "1", who: "ann", why: "test", edits: "edits" in move ? move.edits : assert.fail(move.refused) };
-  return await new AclGate(node).call(who, "cib-change", { change }, (method, params) => handlers[method](params, who.caller));
+  return await new AclGate(node).call(who, "cib-change", { change }, (method, params) =>
+    handlers[method](params, who.caller),
+  );
 }
 
 test("the node asks for the vetoes that a user with a partial view cannot foresee", async (t) => {
   assert.equal((await moveAsAnn(t, "address", "10", { to: "n1" })).outcome, "done");
-  await assert.rejects(moveAsAnn(t, "address", "10", { to: "n2" }), { code: "not-allowed", message: /^(?!.*(db|lags))/ });
+  await assert.rejects(moveAsAnn(t, "address", "10", { to: "n2" }), {
+    code: "not-allowed",
+    message: /^(?!.*(db|lags))/,
+  });
   // The constraint would start the switchover later.
   const postponed = moveAsAnn(t, "dbs", "-INFINITY", { to: "n2", promoted: true });
   await assert.rejects(postponed, { code: "not-allowed", message: /it lags/ });

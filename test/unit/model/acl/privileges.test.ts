@@ -28,8 +28,16 @@ function pathOf(text: string): CibPath {
   return [{ name: "configuration" }, ...steps.map(([name = "", id]) => (id === undefined ? { name } : { name, id }))];
 }
 
-const set = (path: string, attributes: Record<string, string>): CibEdit => ({ edit: "set", path: pathOf(path), attributes });
-const put = (path: string, xml: string): CibEdit => ({ edit: "put", parent: pathOf(path), element: parseXmlFragment(xml) });
+const set = (path: string, attributes: Record<string, string>): CibEdit => ({
+  edit: "set",
+  path: pathOf(path),
+  attributes,
+});
+const put = (path: string, xml: string): CibEdit => ({
+  edit: "put",
+  parent: pathOf(path),
+  element: parseXmlFragment(xml),
+});
 
 function edited(cib: Element, edits: readonly CibEdit[]): Element {
   const result = applyEdits(cib, edits);
@@ -52,8 +60,14 @@ test("the role of a tag shows its resources and the nodes, and nothing else", ()
     assert.ok(view.includes(part), part);
   assert.doesNotMatch(view, /\bdb|kiwi|mail|acl_/);
 
-  assert.deepEqual([ann.readsMembership, ann.readsAll, ann.readsSecrets, ann.writesStatus], [true, false, false, false]);
-  assert.deepEqual(["site", "web", "ip", "db"].map((id) => ann.operates(id)), [true, true, true, false]);
+  assert.deepEqual(
+    [ann.readsMembership, ann.readsAll, ann.readsSecrets, ann.writesStatus],
+    [true, false, false, false],
+  );
+  assert.deepEqual(
+    ["site", "web", "ip", "db"].map((id) => ann.operates(id)),
+    [true, true, true, false],
+  );
   assert.equal(ann.defines("web"), false);
   assert.equal(isPartialView(ann.markedView(ann.cib)), true);
 });
@@ -107,13 +121,17 @@ test("a replacement keeps what is hidden or redacted", () => {
     const ann = privilegesIn(withTag(cibForAnn(other)));
     const { shown } = createCibRedactor(configurationOf(ann.cib), new Set(["port"]));
     const redacted = shown(ann.cib);
-    const judge = (from: string, to: string) => ann.judge(replacement(ann.view(redacted), from, to), configurationOf(redacted));
+    const judge = (from: string, to: string) =>
+      ann.judge(replacement(ann.view(redacted), from, to), configurationOf(redacted));
 
     const pair = '"web-role" name="target-role" value=';
     const stop = judge(`${pair}"Started"`, `${pair}"Stopped"`);
     const expected = edited(ann.cib, [set(`${WEB}/meta_attributes=web-m/nvpair=web-role`, { value: "Stopped" })]);
     assert.ok("edits" in stop && sameElement(edited(ann.cib, stop.edits), expected));
-    assert.deepEqual(judge('"port" value="******"', '"port" value="80"'), judge('"port" value="******"', '"port" value="81"'));
+    assert.deepEqual(
+      judge('"port" value="******"', '"port" value="80"'),
+      judge('"port" value="******"', '"port" value="81"'),
+    );
   }
 });
 
@@ -131,7 +149,9 @@ test("what cannot be evaluated fails closed", () => {
   assert.equal(privilegesIn(cibForAnn('write xpath="/cib"', 'deny xpath="//primitive[1]"')).readsSomething, false);
 
   const roles = role("all", ['write xpath="/cib"']) + role("no-db", ['deny reference="db"']);
-  const cib = sampleCib(`${roles}<acl_target id="ann"><role id="all"/></acl_target><acl_group id="new"><role id="no-db"/></acl_group>`);
+  const cib = sampleCib(
+    `${roles}<acl_target id="ann"><role id="all"/></acl_target><acl_group id="new"><role id="no-db"/></acl_group>`,
+  );
   assert.equal(privilegesIn(cib).sees("db"), true);
   assert.equal(privilegesIn(cib, { ...ANN, hasUnknownGroups: true }).sees("db"), false);
   assert.deepEqual(privilegesIn(cib, { name: "eve", groups: [] }).view(), element("cib"));

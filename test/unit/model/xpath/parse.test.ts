@@ -45,7 +45,9 @@ test("an XPath is refused, or selects what the standard says", () => {
     assert.ok(parseSelector(valid), valid);
 
     const at = random.integer(0, valid.length);
-    const text = random.chance(0.5) ? valid : valid.slice(0, at) + random.pick(DAMAGE) + valid.slice(at + random.integer(0, 2));
+    const text = random.chance(0.5)
+      ? valid
+      : valid.slice(0, at) + random.pick(DAMAGE) + valid.slice(at + random.integer(0, 2));
     const ours = parseSelector(text)?.flatMap((steps) => selectBySteps(cib, steps));
     if (ours === undefined) counts.refused += 1;
     else assert.deepEqual(new Set(ours.map(String)), new Set(selectByXpath(cib, text).map(String)), text);
