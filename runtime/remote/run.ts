@@ -6,7 +6,7 @@ import { EXIT } from "../os/errors.ts";
 import { openLog, type ProcessLog } from "../os/log.ts";
 import { type ServiceManager, takeServiceManager } from "../os/sd-notify.ts";
 import { buildVersion } from "../os/version.ts";
-import type { RemoteConfig } from "./config.ts";
+import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { type RunningDaemon, startDaemon } from "./start.ts";
 
 /** How soon `systemctl status` shows a new owner. */

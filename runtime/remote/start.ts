@@ -20,7 +20,7 @@ import type { PluginEvent, PluginHost } from "../plugin-host/contracts.ts";
 import { createPluginHost } from "../plugin-host/mod.ts";
 import { RemoteDaemon } from "../services/remote/daemon.ts";
 import { RemoteCluster } from "./cluster.ts";
-import type { RemoteConfig } from "./config.ts";
+import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { type DaemonEnd, DaemonHost, redactReason } from "./daemon-host.ts";
 import { Owner } from "./owner.ts";
 import { OwnershipFile } from "./ownership-file.ts";

@@ -19,7 +19,7 @@ import {
   remoteOutcomeSchema,
   type Token,
 } from "../../protocol/joining.ts";
-import { loadRemoteConfig, parseRemoteConfig, type RemoteConfig } from "../../remote/config.ts";
+import { loadRemoteConfig, parseRemoteConfig, type RemoteConfig } from "../../node/config/remote-config.ts";
 import { callInviter } from "../cluster/join-request.ts";
 import { type Command, startService } from "../cluster/launch.ts";
 import { type Setting, withSettings } from "../cluster/settings.ts";

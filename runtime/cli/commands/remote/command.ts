@@ -13,7 +13,7 @@ function runVerb(io: CliIo): Command {
     .argument("[config]", "its configuration, a JSON file", DEFAULT_REMOTE_CONFIG)
     .action(async (file: string) => {
       (await import("../../../os/processes/own-memory.ts")).saveMemory();
-      const { loadRemoteConfig } = await import("../../../remote/config.ts");
+      const { loadRemoteConfig } = await import("../../../node/config/remote-config.ts");
       const { runRemote } = await import("../../../remote/run.ts");
       io.exit(await runRemote(loadRemoteConfig(file)));
     });

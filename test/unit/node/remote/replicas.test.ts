@@ -14,7 +14,7 @@ import { containerParameters } from "../../../../runtime/node/remote/replica-con
 import { ReplicaKeys } from "../../../../runtime/node/remote/replica-keys.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
-import { loadRemoteConfig } from "../../../../runtime/remote/config.ts";
+import { loadRemoteConfig } from "../../../../runtime/node/config/remote-config.ts";
 import type { AgentVerb } from "../../../../runtime/services/calls.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { BUNDLE, member, type Parts, power, remote, remoteCib } from "../../model/status/remote-cibs.ts";

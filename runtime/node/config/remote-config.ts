@@ -8,9 +8,9 @@ import {
   parseConfigJson,
   readConfigText,
   validateConfig,
-} from "../node/config/config.ts";
-import { remoteConfigSchema } from "../protocol/config-schema.ts";
-import { DEFAULT_REMOTE_PORT } from "../services/remote/contract.ts";
+} from "./config.ts";
+import { remoteConfigSchema } from "../../protocol/config-schema.ts";
+import { DEFAULT_REMOTE_PORT } from "../../services/remote/contract.ts";
 
 /** Validated, with defaults filled in and absolute paths. */
 export interface RemoteConfig extends MachineSettings {
