@@ -20,6 +20,7 @@ import { describeBug, ProcessExited } from "./process-end.ts";
 import type { Random } from "./random.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
+import type { Watchdog } from "./watchdog.ts";
 
 export type DaemonEnvironment = Pick<
   SimEnvironment,
@@ -31,6 +32,7 @@ export interface DaemonMachine extends NodeFacts {
   readonly random: Random;
   readonly clock: Clock;
   readonly agents: AgentHost;
+  readonly watchdog: Watchdog;
   readonly boot: string;
   /** As last saved. */
   readonly ownership: Ownership | undefined;
@@ -166,6 +168,17 @@ export class DaemonProcess implements ProcessFacts {
         return;
       case "plugin-abort":
         machine.agents.abort(effect.id);
+        return;
+      case "arm-watchdog":
+        machine.watchdog.disarm();
+        machine.watchdog.arm(effect.timeoutMs);
+        this.input({ type: "watchdog-device", device: { timeoutMs: effect.timeoutMs } });
+        return;
+      case "feed-watchdog":
+        machine.watchdog.feed();
+        return;
+      case "disarm-watchdog":
+        machine.watchdog.disarm();
         return;
       case "log":
         this.#environment.note(machine.name, `daemon ${effect.code}: ${effect.text}`);

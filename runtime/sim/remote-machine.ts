@@ -1,4 +1,4 @@
-// The simulated machine of a remote or guest node: power, the file with its owner, and the daemon, which a supervisor restarts. A subclass supplies the agents.
+// The simulated machine of a remote or guest node: power, a watchdog, the file with its owner, and the daemon, which a supervisor restarts. A subclass supplies the agents.
 
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ResourceIdentity } from "../services/calls.ts";
@@ -9,6 +9,7 @@ import type { AgentHost } from "./environment.ts";
 import type { LinkEnd, LinkHandler, Listener } from "./links.ts";
 import type { ResourceState } from "./observations.ts";
 import type { Random } from "./random.ts";
+import { Watchdog } from "./watchdog.ts";
 
 export interface RemoteMachineOptions {
   /** Its address in the network. The cluster knows it by its name alone. */
@@ -28,6 +29,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
   readonly name: string;
   readonly random: Random;
   readonly clock: Clock;
+  readonly watchdog: Watchdog;
   abstract readonly agents: AgentHost & { open?(boot: string): unknown; processEnded(): void };
   ownership: Ownership | undefined;
   /** Why writes fail. */
@@ -47,6 +49,10 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
     this.name = options.name;
     this.random = options.random;
     this.clock = new Clock(options.clockRate, 0);
+    this.watchdog = new Watchdog(environment.queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () => {
+      this.switchPower("off", "by its watchdog");
+      this.switchPower("on", "again");
+    });
     environment.links.listen(this);
   }
 
@@ -76,6 +82,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
     this.#environment.observe({ seen: "power", node: this, power, why });
 
     if (power === "off") {
+      this.watchdog.disarm();
       this.#endProcess(`power off ${why}`);
       this.agents.killed();
       return;
@@ -107,7 +114,8 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
   #startAfter(meanMs: number): void {
     const { boots } = this;
     this.#environment.queue.after(this.random.exponential(meanMs), () => {
-      if (this.#power === "off" || boots !== this.boots) return;
+      // The daemon does not start on a machine that its watchdog is about to reset.
+      if (this.#power === "off" || boots !== this.boots || this.watchdog.isArmed) return;
 
       this.#incarnation += 1;
       this.agents.open?.(this.boot);

@@ -173,11 +173,13 @@ export function fullConfiguration(
   const attracted = { plain: [...primitiveNames(dials), GROUP], promotable: PROMOTABLE_CLONE };
   const members = nodes.map(({ name }) => name);
   const remote = dials.remotes && remoteSections(dials.remotes, members, attracted, random.fork("remotes"));
+  const isWanted = ({ attributes }: Element) => !Object.values(attributes).some((id) => dials.omitted?.includes(id));
+  const allConstraints = [...constraints(dials, nodes, random), ...(remote?.constraints ?? [])];
   return element("configuration", {}, [
     element("crm_config", {}, [options, element("cluster_property_set", { id: REGISTER_SET }), ...kept]),
     nodesElement(nodes, remote?.nodes),
-    element("resources", {}, [...resources, ...(remote?.resources ?? [])]),
-    element("constraints", {}, [...constraints(dials, nodes, random), ...(remote?.constraints ?? [])]),
+    element("resources", {}, [...resources, ...(remote?.resources ?? [])].filter(isWanted)),
+    element("constraints", {}, allConstraints.filter(isWanted)),
     ...(dials.alerts === undefined ? [] : [alerts()]),
   ]);
 }

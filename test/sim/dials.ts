@@ -143,6 +143,8 @@ export interface Dials extends ProcessOptions {
   /** Maximum relative clock drift. */
   readonly clockDrift: number;
   readonly primitives: number;
+  /** Resources that the configuration leaves out, with their constraints. */
+  readonly omitted?: readonly string[];
   readonly stonithAction: "off" | "reboot";
   readonly noQuorumPolicy: "stop" | "freeze" | "demote";
   /** The property enable-startup-probes. */

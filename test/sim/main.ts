@@ -68,8 +68,8 @@ function commonTask(): Omit<Task, "seed"> {
       fencing: oneOf("fencing", values.fencing, [...FENCING_KINDS, "none"]),
     }),
   };
-  if (values.remote && ((setup.fencing ?? "power") !== "power" || values.layer === "kernel"))
-    refuse("--remote needs the services and power fencing.");
+  if (values.remote && (!["power", "watchdog"].includes(setup.fencing ?? "power") || values.layer === "kernel"))
+    refuse("--remote needs the services and fencing by power or by watchdog.");
   if (setupsFor(setup, nodes).length === 0)
     refuse("No setup fits these options. test/sim/setups.ts says which there are.");
   return {

@@ -16,7 +16,8 @@ import {
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
 import type { RemoteFaultKind } from "./remote/dials.ts";
-import { type Setup, setupOfSeed, smallestSize } from "./setups.ts";
+import { withLeanMembers } from "./remote/lean.ts";
+import { type Setup, setupOfSeed, setupsFor, smallestSize } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import type { Wire } from "./wire.ts";
 import { type Counts, type Violation, World } from "./world.ts";
@@ -131,7 +132,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
 
 function dialsOf(options: RunOptions, random: Random): Dials {
   const { seed, nodes, setup: wanted = {}, small, remote, ordinary, layer, turn } = options;
-  const setup = setupOfSeed(seed, remote === true ? { fencing: "power", ...wanted } : wanted, nodes);
+  const setup = setupOfSeed(seed, remote === true ? withRemoteFencing(seed, wanted, nodes) : wanted, nodes);
   let dials = drawDials(random, nodes ?? (small === true ? smallestSize(setup) : undefined), setup);
   if (small === true) dials = reduced(dials);
   if (ordinary !== true && layer.name === "all") {
@@ -140,10 +141,17 @@ function dialsOf(options: RunOptions, random: Random): Dials {
   }
   if (remote === true) {
     dials = withRemotes(dials, random.fork("remotes"));
+    if (small === true) dials = withLeanMembers(dials, random.fork("lean"));
     const maySpareRemotes = ordinary !== true && !dials.calm && dials.nodes > 2;
     if (maySpareRemotes && random.fork("owners").chance(OWNERS_ONLY_SHARE)) dials = withFailingOwners(dials);
   }
   return turn?.(dials) ?? dials;
+}
+
+/** Two of seven seeds have watchdogs. Seven, because it shares no factor with the number of setups. */
+function withRemoteFencing(seed: number, wanted: Partial<Setup>, nodes: number | undefined): Partial<Setup> {
+  const watchdogs = { fencing: "watchdog", ...wanted } as const;
+  return seed % 7 < 2 && setupsFor(watchdogs, nodes).length > 0 ? watchdogs : { fencing: "power", ...wanted };
 }
 
 export async function passTime(world: World, untilMs: number, enough = (): boolean => false): Promise<void> {

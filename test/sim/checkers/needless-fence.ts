@@ -1,21 +1,41 @@
 // Violation: a machine is powered off, reset or cut off from its storage in a run without faults, where operators follow the manual. (With faults, hardly any
 // fence can be proved needless from outside: a late datagram is reason enough.)
 
-import type { Checker, Facts, Observation } from "../observations.ts";
+import { childNamed, childrenNamed } from "../../../runtime/kernel/cib/element.ts";
+import { isUnseen, remoteState } from "../../../runtime/services/remote/node-state.ts";
+import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { GUEST } from "../remote/dials.ts";
 
 export class NeedlessFence implements Checker {
   readonly name = "needless-fence";
-  readonly sees = ["power", "access", "healed"] as const;
+  readonly sees = ["power", "access", "healed", "event"] as const;
   /** The end of a run interrupts operations, which the manual does not. */
   #isOver = false;
+  /** Remote nodes whose fence the manual announces. */
+  readonly #unseen = new Set<string | undefined>();
 
   see(seen: Observation, { dials }: Facts): string | undefined {
     this.#isOver ||= seen.seen === "healed";
     if (!dials.calm || this.#isOver) return undefined;
+    if (seen.seen === "event" && seen.event.code === "fence-begins" && isDisabledAndUnseen(seen.event.node, seen.node))
+      this.#unseen.add(seen.event.node);
     if (seen.seen === "access" && !seen.hasAccess) return `${seen.node.name} is cut off, and nothing has failed`;
     if (seen.seen !== "power" || seen.power === "on" || seen.why.startsWith("by an operator")) return undefined;
+    if (this.#unseen.delete(seen.node.name)) return undefined;
     if (seen.node.name === GUEST && seen.node.active().length === 0) return undefined;
     return `${seen.node.name} loses its power ${seen.why}, and nothing has failed`;
   }
+}
+
+/** All members have restarted while the node's connection was disabled, so nobody knows what runs there. */
+function isDisabledAndUnseen(name = "", { life }: NodeFacts): boolean {
+  if (life?.cib === undefined) return false;
+
+  const state = remoteState(life.cib, name);
+  const connection = childNamed(childNamed(childNamed(life.cib, "configuration"), "resources"), "primitive", name);
+  const pairs = childrenNamed(connection, "meta_attributes").flatMap(({ children }) => children);
+  const isDisabled = pairs.some(
+    ({ attributes }) => attributes["name"] === "target-role" && attributes["value"] === "Stopped",
+  );
+  return isDisabled && (state === undefined || isUnseen(state));
 }
