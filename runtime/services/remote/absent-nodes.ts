@@ -7,7 +7,7 @@ import { transientAttribute, transientPairs } from "../attributes/edits.ts";
 import type { LinkId, LinkInput } from "./contract.ts";
 import type { ConnectionsEffect } from "./effects.ts";
 import type { Session } from "./messages.ts";
-import { failedStartAttribute, isConnected, issuedEpoch, remoteStates } from "./node-state.ts";
+import { failedStartAttribute, issuedEpoch, remoteStates } from "./node-state.ts";
 
 /** Between two dials, and the time that each gets. */
 const DIAL_INTERVAL_MS = 2000;
@@ -65,8 +65,9 @@ export class AbsentNodes {
   /** A guest's failed start is recovered by a restart of its host instead. */
   #absent(cib: Element): RemoteNode[] {
     const own = new Set(transientPairs(cib, `${this.#deps.self}`).map(({ attributes }) => attributes["name"]));
-    const down = remoteStates(cib).flatMap((state) => (isConnected(state) ? [] : (state.attributes["id"] ?? [])));
-    const held = new Set(down.filter((name) => transientAttribute(cib, name, "shutdown") !== undefined));
+    // One that still counts as connected may have lost its owner while it was leaving.
+    const names = remoteStates(cib).flatMap((state) => state.attributes["id"] ?? []);
+    const held = new Set(names.filter((name) => transientAttribute(cib, name, "shutdown") !== undefined));
     return [...remoteNodes(cib).values()].filter(
       ({ name, kind }) => held.has(name) || (kind === "remote" && own.has(failedStartAttribute(name))),
     );

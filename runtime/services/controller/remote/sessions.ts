@@ -210,7 +210,7 @@ function recordOff(name: string, context: ControllerContext): void {
 /** The member can reach the daemon again. */
 function admit(name: string, member: NodeId, context: ControllerContext): void {
   const { writer } = context;
-  const isHeld = !isConnected(remoteState(writer.working, name));
+  const isHeld = context.incarnationOf(name) === undefined;
   const edit = isHeld ? attributeEdit(writer.working, name, "shutdown", null) : undefined;
   if (edit !== undefined) {
     writer.write([edit]);

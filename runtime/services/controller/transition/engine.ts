@@ -214,6 +214,7 @@ export class TransitionEngine {
     const mayActivate = context.runsServices || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
+      if (this.#probes?.awaitConnection(action)) return false;
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;

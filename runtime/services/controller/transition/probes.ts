@@ -32,6 +32,8 @@ export class Probes {
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
   readonly #ofDeleted: number[] = [];
+  /** By resource. */
+  readonly #onRemotes = new Map<string, number[]>();
 
   constructor(run: TransitionRun, related: Related, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
@@ -42,6 +44,7 @@ export class Probes {
       if (inputs.some((id) => run.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
       addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       addTo(this.#byNode, action.nodeId, action.id);
+      if (action.routerNode !== undefined) addTo(this.#onRemotes, action.primitive?.id ?? "", action.id);
       if (isByUtilization) this.#ofCapacity.add(action.id);
       if (metaOf(action, DELETED_PROBE) !== undefined) this.#ofDeleted.push(action.id);
     }
@@ -52,6 +55,14 @@ export class Probes {
     if (this.#isCapacityUnknown()) return true;
     if (this.#ofDeleted.some((id) => this.#run.isOpen(id))) return true;
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
+  }
+
+  /** True if a probe on a remote node waits for its connection, and may yet find a promoted copy. One that waits for this promotion does not count. */
+  awaitConnection({ id, operation, primitive }: GraphAction): boolean {
+    if (operation !== "promote") return false;
+
+    const probes = this.#onRemotes.get(primitive?.id ?? "")?.filter((probe) => this.#run.stateOf(probe) === "waiting");
+    return probes?.some((probe) => !this.#run.dependsOn(probe, id)) === true;
   }
 
   /** True if a pending probe may make the action needless. Probes behind an unfencing do not count, as that may wait for a stop. */

@@ -115,6 +115,14 @@ export class TransitionRun {
     return state === "started" || state === "confirmed" || state === "failed";
   }
 
+  /** True if an action waits for `first`, directly or through others. */
+  dependsOn(id: number, first: number): boolean {
+    // The iteration includes what it adds.
+    const found = new Set([first]);
+    for (const one of found) for (const { synapse } of this.#dependents.get(one) ?? []) found.add(synapse.action.id);
+    return found.has(id);
+  }
+
   /** True if an action that can still start waits for this one. */
   isAwaited(id: number): boolean {
     return this.#dependents.get(id)?.some(({ state }) => state === "waiting") === true;

@@ -10,6 +10,7 @@ import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
+import { hasOwnerRecord, observeOwnership } from "./ownership.ts";
 import { factOn } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
 import {
@@ -31,12 +32,14 @@ export interface Reader extends Binder {
 
 export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void {
   const migrated: [InstanceDraft, Reading][] = [];
+  const owned = new Set<InstanceDraft>();
   const leftBehind: [InstanceDraft, NodeDraft][] = [];
   for (const node of nodes) {
     for (const reading of readingsOn(reader, node)) {
       const instance = attach(reader, reading);
       if (instance === undefined) continue;
-      if (hasMigrated(reading)) migrated.push([instance, reading]);
+      if (hasOwnerRecord(reader.survey, instance)) owned.add(instance);
+      else if (hasMigrated(reading)) migrated.push([instance, reading]);
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
   }
@@ -47,6 +50,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     return node && { node, entries: historiesOn(node).get(historyId)?.entries ?? NONE };
   };
   for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
+  for (const connection of owned) observeOwnership(reader.survey, connection, nodes);
 }
 
 /** Adds the fail counts that have no history. */

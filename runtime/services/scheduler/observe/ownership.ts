@@ -1,0 +1,54 @@
+// Where a connection is, by the coordinator's record of its owner. The histories alone mislead after an interrupted migration or the return of a former owner:
+// they show a failure or a second copy, although the daemon obeys only one member, and the node would be fenced or its services restarted.
+
+import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
+import { ISSUED_EPOCH, ownerOf, remoteState } from "../../remote/node-state.ts";
+import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+
+const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
+const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);
+
+/** False for other resources, and for a status that Pacemaker has written. */
+export function hasOwnerRecord({ definitions }: Survey, { primitive: { connectsTo } }: InstanceDraft): boolean {
+  return connectsTo !== undefined && remoteState(definitions.cib, connectsTo)?.attributes[ISSUED_EPOCH] !== undefined;
+}
+
+/** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
+export function observeOwnership(survey: Survey, connection: InstanceDraft, nodes: readonly NodeDraft[]): void {
+  const memberId = `${ownerOf(survey.definitions.cib, connection.primitive.connectsTo ?? "")?.member}`;
+  const member = nodes.find(({ id, presence }) => id === memberId && presence === "online");
+  const isTrusted = member !== undefined && !survey.distrusted.has(member);
+  if (isTrusted) observeArrival(connection, member);
+
+  const owner = connection.facts.find((fact) => isTrusted && fact.node === member && isActive(fact));
+  for (const fact of connection.facts) {
+    fact.failures = fact.failures.filter(({ operation }) => !MIGRATING.has(operation));
+    if (MIGRATING.has(fact.failed?.failure.operation)) fact.failed = undefined;
+    if (fact === owner || !isActive(fact) || OPENING.has(fact.pending)) continue;
+    if (owner === undefined && !isGivenUp(fact)) continue;
+
+    Object.assign(fact, { role: "Stopped", failed: undefined, changed: undefined });
+    if (fact.node.presence === "online")
+      connection.migrations.push({ kind: "source-not-stopped", source: fact.node, target: owner?.node ?? fact.node });
+  }
+}
+
+/** The target of a migration is the owner before its result is recorded. */
+function observeArrival(connection: InstanceDraft, member: NodeDraft): void {
+  const source = connection.facts.find((fact) => {
+    const last = lastChange(fact);
+    return last?.operation === "migrate_to" && last.element.attributes["migrate_target"] === member.name;
+  });
+  if (source !== undefined) ensureFact(connection, member, source.historyId).role = "Started";
+}
+
+/** It has left the member, or has failed to arrive there. */
+function isGivenUp(fact: FactDraft): boolean {
+  const last = lastChange(fact);
+  return last?.operation === "migrate_to" || (last?.operation === "migrate_from" && last.result !== 0);
+}
+
+function lastChange({ history }: FactDraft): Entry | undefined {
+  const entries = history === undefined ? [] : entriesOf(history);
+  return entries.findLast((entry) => entry.status !== STATUS.pending && entry.intervalMs === 0);
+}
