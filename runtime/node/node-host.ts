@@ -266,6 +266,7 @@ export class NodeHost {
   #perform(effect: NodeEffect): void {
     const { network, plugins } = this.#deps;
     if (forwardToNetwork(network, effect)) return;
+    if ("link" in effect) return this.#deps.performLinkEffect(effect);
     switch (effect.type) {
       case "send":
         this.#outbox.send(effect.to, effect.message);
@@ -292,12 +293,6 @@ export class NodeHost {
         break;
       case "roster":
         this.#deps.settings.perform(effect);
-        break;
-      case "link-dial":
-      case "link-attached":
-      case "link-send":
-      case "link-close":
-        this.#deps.performLinkEffect(effect);
         break;
       case "devices-in-use":
         plugins.devicesInUse(effect.uses);

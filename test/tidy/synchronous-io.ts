@@ -34,6 +34,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
   "paths in the node's own configuration": [
     "api/listen.ts",
     "api/server.ts",
+    "node/remote/key-file.ts",
     "node/config/",
     "node/diagnostics/node-report.ts",
     "node/fencing/watchdog-device.ts",

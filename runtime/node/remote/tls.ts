@@ -4,6 +4,7 @@
 import { constants, createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type SecureContextOptions, type TLSSocket } from "node:tls";
+import { withDeadline } from "../../os/deadline.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import { ConnectionLimit } from "../../os/http/connections.ts";
 import type { RemoteEndpoint } from "../../services/remote/contract.ts";
@@ -50,7 +51,6 @@ export async function dial(
   credentials: { readonly cluster: string; readonly key: Uint8Array },
   cancelled: AbortSignal,
 ): Promise<TLSSocket | string> {
-  const timeout = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
   let socket: TLSSocket | undefined;
   try {
     socket = connect({
@@ -63,7 +63,8 @@ export async function dial(
       ca: [],
       rejectUnauthorized: false,
     });
-    await once(socket, "secureConnect", { signal: AbortSignal.any([cancelled, timeout]) });
+    const dialled = socket;
+    await withDeadline(HANDSHAKE_TIMEOUT_MS, (signal) => once(dialled, "secureConnect", { signal }), cancelled);
     // TLS 1.3 treats a handshake with a pre-shared key as a resumption, and no other session was offered.
     if (socket.isSessionReused() && socket.alpnProtocol === PROTOCOL) return socket.setNoDelay();
 
@@ -71,7 +72,7 @@ export async function dial(
     return OTHER_SERVER;
   } catch (error) {
     socket?.on("error", () => undefined).destroy();
-    if (timeout.aborted) return `no response within ${HANDSHAKE_TIMEOUT_MS / 1_000} s`;
+    if (systemCode(error) === "ABORT_ERR") return `no response within ${HANDSHAKE_TIMEOUT_MS / 1_000} s`;
     return REASONS.find(([code]) => code.test(systemCode(error)))?.[1] ?? errorText(error);
   }
 }

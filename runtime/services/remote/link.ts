@@ -6,6 +6,7 @@ import type { DaemonMessage, LinkEffect, LinkId, LinkInput, OwnerMessage, Remote
 const REDIAL_MS = 250;
 /** A TLS handshake on a busy machine may take this long. */
 const MIN_DIAL_TIMEOUT_MS = 2000;
+/** Under a long detection time, a lost packet of the handshake must not use most of it. */
 const MAX_DIAL_TIMEOUT_MS = 10_000;
 const PINGS_PER_TIMEOUT = 5;
 const MIN_PING_INTERVAL_MS = 50;
