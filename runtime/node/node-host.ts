@@ -118,7 +118,7 @@ export class NodeHost {
     this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
     this.#driver = new NodeDriver({
       machine,
-      perform: (effect) => this.#perform(effect),
+      perform: (effect) => ("link" in effect ? deps.performLinkEffect(effect) : this.#perform(effect)),
       onBug,
       timers: realTimers,
       clock: runClock,
@@ -266,7 +266,6 @@ export class NodeHost {
   #perform(effect: NodeEffect): void {
     const { network, plugins } = this.#deps;
     if (forwardToNetwork(network, effect)) return;
-    if ("link" in effect) return this.#deps.performLinkEffect(effect);
     switch (effect.type) {
       case "send":
         this.#outbox.send(effect.to, effect.message);
