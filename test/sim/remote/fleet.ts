@@ -21,6 +21,8 @@ const MOVING = "moving";
 /** A real node plans a cluster of this size in its planner thread, and collects results meanwhile. */
 const PLAN_MS = 300;
 const STEP_MS = 1_000;
+/** Longer than a plan and its delay. */
+const QUIET_MS = 5_000;
 /** In virtual time. */
 const START_BOUND_MS = 600_000;
 
@@ -99,11 +101,11 @@ export class Fleet {
   }
 
   async #settle(): Promise<void> {
-    let last: Element | undefined;
+    let last = { cib: this.cib, atMs: this.world.nowMs };
     await this.#until(() => {
-      const isChanged = last !== this.cib;
-      last = this.cib;
-      return isChanged ? "the CIB keeps changing" : membersMissing(this.world);
+      const { nowMs } = this.world;
+      if (last.cib !== this.cib) last = { cib: this.cib, atMs: nowMs };
+      return nowMs < last.atMs + QUIET_MS ? "the CIB keeps changing" : membersMissing(this.world);
     });
   }
 
