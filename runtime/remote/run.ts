@@ -1,12 +1,12 @@
 // Process entry point of `systole remote run`: handles signals, systemd's notifications and the exit code.
 
 import { withoutMarked } from "../model/secrets.ts";
+import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { closeInTime, guardStart, prepareProcess, STOP_SIGNALS } from "../node/node-process.ts";
 import { EXIT } from "../os/errors.ts";
 import { openLog, type ProcessLog } from "../os/log.ts";
 import { type ServiceManager, takeServiceManager } from "../os/sd-notify.ts";
 import { buildVersion } from "../os/version.ts";
-import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { type RunningDaemon, startDaemon } from "./start.ts";
 
 /** How soon `systemctl status` shows a new owner. */

@@ -2,6 +2,7 @@
 
 import { given } from "../kernel/objects.ts";
 import { pluginSettings } from "../node/config/plugin-settings.ts";
+import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { refuseBeforeReset } from "../node/fencing/watchdog-device.ts";
 import { exitForBug } from "../node/node-process.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
@@ -20,7 +21,6 @@ import type { PluginEvent, PluginHost } from "../plugin-host/contracts.ts";
 import { createPluginHost } from "../plugin-host/mod.ts";
 import { RemoteDaemon } from "../services/remote/daemon.ts";
 import { RemoteCluster } from "./cluster.ts";
-import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { type DaemonEnd, DaemonHost, redactReason } from "./daemon-host.ts";
 import { Owner } from "./owner.ts";
 import { OwnershipFile } from "./ownership-file.ts";

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { Compile } from "typebox/schema";
 import { newKey } from "../../node/config/key.ts";
 import { formatNodeFile } from "../../node/config/node-file.ts";
+import { loadRemoteConfig, parseRemoteConfig, type RemoteConfig } from "../../node/config/remote-config.ts";
 import { readRemoteKey, writeRemoteKey } from "../../node/remote/key-file.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { hasCode, refused, SystoleError } from "../../os/errors.ts";
@@ -19,7 +20,6 @@ import {
   remoteOutcomeSchema,
   type Token,
 } from "../../protocol/joining.ts";
-import { loadRemoteConfig, parseRemoteConfig, type RemoteConfig } from "../../node/config/remote-config.ts";
 import { callInviter } from "../cluster/join-request.ts";
 import { type Command, startService } from "../cluster/launch.ts";
 import { type Setting, withSettings } from "../cluster/settings.ts";

@@ -1,6 +1,8 @@
 // Loads and validates the configuration file of a remote node's daemon.
 
 import { isIP } from "node:net";
+import { remoteConfigSchema } from "../../protocol/config-schema.ts";
+import { DEFAULT_REMOTE_PORT } from "../../services/remote/contract.ts";
 import {
   invalid,
   type MachineSettings,
@@ -9,8 +11,6 @@ import {
   readConfigText,
   validateConfig,
 } from "./config.ts";
-import { remoteConfigSchema } from "../../protocol/config-schema.ts";
-import { DEFAULT_REMOTE_PORT } from "../../services/remote/contract.ts";
 
 /** Validated, with defaults filled in and absolute paths. */
 export interface RemoteConfig extends MachineSettings {
