@@ -25,7 +25,7 @@ import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { rosterOf } from "./model/records/roster.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
-import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
+import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
 import { AddressAnnouncer } from "./node/address-announcer.ts";
 import { openRecorder } from "./node/availability/recorder.ts";
@@ -55,6 +55,7 @@ import { timedSchedule } from "./node/planner/plans.ts";
 import { type PreflightDeps, Preflights } from "./node/preflights.ts";
 import { refreshPrimaryReports } from "./node/primary-reports.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
+import { nodesFor } from "./node/remote/placement.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type Store, type StoreInitial } from "./node/store/store.ts";
@@ -159,7 +160,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
 /** The cluster as plugins may see it. */
 function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
   return {
-    nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()).map((node) => losses.annotate(node)),
+    nodes: (resource) => nodesFor(resource, machine.cib, machine.standing).map((node) => losses.annotate(node)),
     instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
     attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
     record: (resource) => sharedRecord(machine.cib, resource),
@@ -282,9 +283,9 @@ function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () =>
 }
 
 /** The inputs of the readiness assessment that age. */
-async function renewChecks(self: NodeConfig["self"], host: NodeHost, preflights: Preflights): Promise<void> {
+async function renewChecks(self: NodeConfig["self"], host: NodeHost, preflights: readonly Preflights[]): Promise<void> {
   const reports = refreshPrimaryReports({ self, host, moment: momentNow() });
-  await Promise.all([preflights.refresh(), host.checkArbiter(), reports]);
+  await Promise.all([...preflights.map((one) => one.refresh()), host.checkArbiter(), reports]);
 }
 
 function runPreflights(
@@ -427,9 +428,9 @@ async function assemble(
     version: buildVersion(),
     redact,
     performLinkEffect: (effect) => remotes.perform(effect),
-    preflightAgeMs: () => preflights.ageMs,
+    preflightAgeMs: () => Math.max(...allPreflights().map(({ ageMs }) => ageMs)),
     checkHealth: async (cib) => {
-      const [findings] = await Promise.all([checkMachine(config, cib), renewChecks(self, host, preflights)]);
+      const [findings] = await Promise.all([checkMachine(config, cib), renewChecks(self, host, allPreflights())]);
       return [...findings, ...clusterSecrets.replica.findings];
     },
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
@@ -438,6 +439,7 @@ async function assemble(
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
   closers.push(clusterSecrets.close);
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
+  const allPreflights = (): Preflights[] => [preflights, ...remotes.preflights()];
   const recorder = await openRecorder({ config, host, log, secrets, history });
   closers.push(() => recorder.close());
   const { startedEpochMs, incarnation } = start;
@@ -446,7 +448,7 @@ async function assemble(
   const hello = { cluster: config.cluster, node: self.name, ...here };
   const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
-  const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
+  const remotes = startRemoteService({ ...served, machine, secrets: clusterSecrets, cluster, redact, report });
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
   const changed = refuseOutdatedPeers(host, network);
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));

@@ -233,7 +233,7 @@ export interface RunningInstance extends CloneInstance {
 
 /** This node's view of the cluster. */
 export interface Cluster {
-  /** All nodes, sorted by name. */
+  /** All members, and the remote nodes on which this resource runs or may run. Sorted by name. */
   nodes(): Promise<readonly ClusterNode[]>;
   /**
    * The running instances of this clone, including this one, sorted by node. An instance that is still starting is not listed. One on a lost node stays

@@ -31,6 +31,7 @@ import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
 import type { ResourceIdentity } from "../services/calls.ts";
+import type { NodeKey } from "../services/operation.ts";
 
 /** Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps. */
 const STEP_DELAY_MS = 250;
@@ -53,7 +54,8 @@ const READY: Preflight = { state: "ready" };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
 
 export interface PreflightDeps {
-  readonly self: { readonly id: number; readonly name: string };
+  /** This member, or a remote node that it owns. */
+  readonly self: { readonly id: NodeKey; readonly name: string };
   readonly host: {
     readonly cib: Element;
     readonly standing: QuorumState | undefined;

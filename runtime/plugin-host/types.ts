@@ -73,7 +73,8 @@ type Awaitable<Value> = Value | Promise<Value>;
 
 /** Reads the cluster's state for plugins. A remote node has to ask a member. */
 export interface ClusterReader {
-  nodes(): Awaitable<readonly ClusterNode[]>;
+  /** The members, and the remote nodes that concern the resource. */
+  nodes(resource: string): Awaitable<readonly ClusterNode[]>;
   /** The instances of the resource's clone. */
   instances(resource: string): Awaitable<readonly RunningInstance[]>;
   /** Never a promise for the host's own node. */
@@ -86,7 +87,7 @@ export interface ClusterReader {
 
 /** A reader that is backed by the CIB. */
 export interface ClusterView extends ClusterReader {
-  nodes(): readonly ClusterNode[];
+  nodes(resource: string): readonly ClusterNode[];
   instances(resource: string): readonly RunningInstance[];
   attribute(node: string, name: string): string | undefined;
   record?(resource: string): string | undefined;

@@ -71,8 +71,8 @@ export class RemoteCluster implements ClusterReader {
     return this.#attributes;
   }
 
-  async nodes() {
-    return (await this.#owner.request("nodes", {})).nodes;
+  async nodes(resource: string) {
+    return (await this.#owner.request("nodes", { resource })).nodes;
   }
 
   async instances(resource: string) {

@@ -64,6 +64,7 @@ export class DaemonHost {
     this.#driver = new Driver({ machine, perform: (effect) => this.#perform(effect), onBug, timers: realTimers });
     this.#handlers = {
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
+      preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
       output: async ({ query }) => {
         const { awaitOutput } = await import("../node/rpc/output.ts");
         return await awaitOutput(query, { plugins, nodeName, cib: () => lockCib([]), redact: withoutMarked });
@@ -176,12 +177,14 @@ export class DaemonHost {
   }
 
   async #call(request: PluginCall<"resource-agent">): Promise<void> {
-    const { plugins, cluster } = this.#deps;
     const { resource, intervalMs } = request.call;
-    this.input(await outcomeOf(plugins, request, redactReason));
+    this.input(await outcomeOf(this.#deps.plugins, request, redactReason));
+    if (intervalMs === 0) this.#forgetSecrets(resource.id);
+  }
 
-    const mayRun = () => plugins.startedResources().some(({ id }) => id === resource.id);
-    if (intervalMs === 0) cluster.forgetSecrets(resource.id, mayRun);
+  #forgetSecrets(resource: string): void {
+    const { plugins, cluster } = this.#deps;
+    cluster.forgetSecrets(resource, () => plugins.startedResources().some(({ id }) => id === resource));
   }
 
   #endIfClosed(): void {

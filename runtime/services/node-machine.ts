@@ -50,5 +50,5 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly fencingHistory: readonly FenceRecord[];
   readonly arbiter: ArbiterStatus | undefined;
   /** This node's uncommitted attribute value: null if removed, undefined if nothing is pending. */
-  pendingAttribute(name: string): string | null | undefined;
+  pendingAttribute(name: string, remoteNode?: string): string | null | undefined;
 }

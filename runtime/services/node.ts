@@ -173,8 +173,8 @@ class ClusterNode implements NodeMachine {
     return [...fencer.trust.problems, ...cutOff.map((text) => `${text}.`), ...watchdogs.problems];
   }
 
-  pendingAttribute(name: string): string | null | undefined {
-    return this.#router.attributes.pending(name);
+  pendingAttribute(name: string, remoteNode?: string): string | null | undefined {
+    return this.#router.attributes.pending(name, remoteNode);
   }
 
   get arbiter(): ArbiterStatus | undefined {

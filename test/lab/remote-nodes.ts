@@ -73,6 +73,7 @@ export class RemoteNodes<Kind extends Machine = Machine> {
     const machineOf: Machines = options.machines ?? ((node, network) => new Machine(node, network));
     const remotes = new RemoteNodes(cluster, await freePort(), machineOf, options);
     cluster.others.push(...remotes.machines);
+    await Promise.all(remotes.machines.map((machine) => machine.prepare()));
     return remotes;
   }
 

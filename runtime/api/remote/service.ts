@@ -8,6 +8,7 @@ import { containerParameters } from "../../node/remote/replica-containers.ts";
 import { ReplicaKeys } from "../../node/remote/replica-keys.ts";
 import type { SecretService } from "../../node/secrets/service.ts";
 import { errorText } from "../../os/errors.ts";
+import { realTimers } from "../../os/timers.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { MAX_RPC_TEXT, RPC_METHODS } from "../../protocol/peer/rpc.ts";
 import type { AgentCall } from "../../services/calls.ts";
@@ -18,12 +19,15 @@ import type { RemoteToolDeps, RemoteTools } from "./tools.ts";
 export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps, "cluster" | "redact"> {
   readonly host: NodeHost;
   readonly config: NodeConfig;
-  readonly plugins: Pick<PluginHost, "trust">;
+  readonly plugins: Pick<PluginHost, "trust" | "secretNames">;
+  readonly machine: RemoteLinksDeps["preflights"]["machine"];
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
 }
 
 export interface RemoteService extends Pick<RemoteLinks, "perform"> {
   containerParameters(call: AgentCall): Promise<AgentCall["parameters"]>;
+  /** Those of the nodes that this member owns. */
+  preflights(): RemoteLinks["preflights"];
   close(): void;
 }
 
@@ -36,6 +40,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     cluster,
     redact,
     clusterName: config.cluster,
+    preflights: { host, plugins, machine: deps.machine, secrets: { redact }, timers: realTimers },
     keys: secrets.remoteKeys,
     cib: () => host.cib,
     input: (input) => host.linkInput(input),
@@ -64,6 +69,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
   return {
     perform: (effect) => links.perform(addressed(effect)),
     containerParameters: (call) => containerParameters(call, { config, accessOf }),
+    preflights: () => links.preflights,
     close() {
       stopListening();
       links.close();

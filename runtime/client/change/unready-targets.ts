@@ -1,6 +1,7 @@
 // Finds the running services that a change sends to a node whose preflight says that they cannot start there.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -23,7 +24,8 @@ function arrivals(snapshot: Snapshot, id: string): { node: string; consequence: 
 
 /** One warning for each service and node. */
 export async function unreadyTargets(change: CibPair): Promise<string[]> {
-  const nodes = configuredNodes(change.after).flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const listed = configuredNodes(change.after).flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const nodes = [...listed, ...remoteNodes(change.after).keys()];
   if (!nodes.some((node) => hasNotReady(change.after, node))) return [];
 
   // The scheduler is large.

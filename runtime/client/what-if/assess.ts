@@ -6,6 +6,7 @@
 import { groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import { type Fault, MAX_FAULTS, MAX_LOSSES, type Readiness } from "../../model/status/readiness-schema.ts";
@@ -89,7 +90,7 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
   const moment = momentAt(report.epochMs, localZone);
   const ids = [...primitivesById(configurationAt(report.cib, moment)).keys()];
   const faults: Fault[] = [];
-  for (const { name: node } of membersOf(report)) {
+  for (const { name: node } of [...membersOf(report), ...remoteNodes(report.cib).values()]) {
     const unready = ids.flatMap((id) => {
       const result = preflightOf(report.cib, id, node, moment);
       return result.state === "not-ready" ? [{ id, reason: result.reason }] : [];

@@ -53,7 +53,7 @@ export function startRisk(
 }
 
 function whyUnchecked(cib: Element, moment: Moment, resource: string, node: string): string | undefined {
-  if (remoteNodes(cib).has(node)) return "Remote and guest nodes run no preflight checks.";
+  if (remoteNodes(cib).get(node)?.kind === "bundle") return "The replicas of bundles run no preflight checks.";
   const isImplicit = !primitivesById(configurationAt(cib, moment)).has(baseId(resource));
   return isImplicit ? "The containers and addresses of bundles have no preflight check." : undefined;
 }

@@ -3,13 +3,16 @@
 import { daemonCodec, type FromDaemon, type FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
+import type { Preflights } from "../preflights.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import { Link } from "./link.ts";
+import { openPreflights, type RemotePreflightDeps } from "./preflights.ts";
 import { RemoteSession, type SessionDeps } from "./session.ts";
 
 export interface RemoteLinksDeps extends SessionDeps {
   readonly clusterName: string;
   readonly keys: Pick<RemoteKeys, "get" | "onChange">;
+  readonly preflights: RemotePreflightDeps;
   readonly input: (input: LinkInput) => void;
   readonly onBug: (error: unknown) => void;
 }
@@ -19,6 +22,7 @@ interface Connection {
   readonly dialling: AbortController;
   link?: Link<FromDaemon, FromOwner>;
   session?: RemoteSession;
+  preflights?: Preflights | undefined;
   /** Only then is the daemon served. */
   isAttached: boolean;
 }
@@ -40,8 +44,7 @@ export class RemoteLinks {
         this.#dial(effect.link, effect.endpoint).catch(this.#deps.onBug);
         break;
       case "link-attached":
-        if (connection !== undefined) connection.isAttached = true;
-        connection?.session?.changed();
+        if (connection !== undefined) this.#attach(effect.link, connection);
         break;
       case "link-send":
         connection?.session?.send(effect.message);
@@ -54,7 +57,15 @@ export class RemoteLinks {
 
   /** Call after each change of the CIB. */
   changed(): void {
-    for (const { isAttached, session } of this.#connections.values()) if (isAttached) session?.changed();
+    for (const { isAttached, session, preflights } of this.#connections.values()) {
+      if (isAttached) session?.changed();
+      preflights?.changed();
+    }
+  }
+
+  /** Those of the nodes that this member owns. */
+  get preflights(): Preflights[] {
+    return [...this.#connections.values()].flatMap(({ preflights }) => preflights ?? []);
   }
 
   /** Undefined if this member does not own the node. Rejects if the daemon fails or does not respond. */
@@ -104,6 +115,17 @@ export class RemoteLinks {
     input({ type: "link-opened", link: id });
   }
 
+  #attach(id: LinkId, connection: Connection): void {
+    const { node: name, link, session } = connection;
+    const { input, preflights } = this.#deps;
+    connection.isAttached = true;
+    session?.changed();
+
+    const setAttribute = (attribute: string, value: string | null): void =>
+      input({ type: "link-message", link: id, message: { type: "attribute", name: attribute, value, dampeningMs: 0 } });
+    if (link !== undefined) connection.preflights = openPreflights({ name, link, setAttribute }, preflights);
+  }
+
   /** A machine writes its new key before the cluster has it. So the owner can dial again at once, which disturbs no service. */
   #keyChanged(node: string, change: KeyChange): void {
     if (change === "created") return;
@@ -118,6 +140,7 @@ export class RemoteLinks {
   #forget(id: LinkId): boolean {
     const connection = this.#connections.get(id);
     connection?.dialling.abort();
+    connection?.preflights?.close();
     connection?.link?.close("this member has closed it");
     return this.#connections.delete(id);
   }

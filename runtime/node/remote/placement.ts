@@ -1,14 +1,17 @@
 // Decides from the configuration alone which resources may run on which remote node. The status is left out, because a remote node writes its own.
 
+import type { ClusterNode } from "../../../sdk/mod.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId, primitiveIds } from "../../model/cib/resources.ts";
 import { configSection, constraintsOf } from "../../model/cib/sections.ts";
 import { parameterNames } from "../../model/secrets.ts";
+import { clusterNodes, runningInstances } from "../../model/status/instances.ts";
 import { INFINITY } from "../../model/values/score.ts";
 import { epochMs } from "../../os/clock.ts";
 import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { localZone, momentNow } from "../../os/time-zone.ts";
 import type { Cluster, Location } from "../../services/scheduler/compile/cluster.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 
@@ -34,6 +37,20 @@ export function resourcesAllowedOn(cib: Element, node: string): ReadonlySet<stri
   const allowed = placements.byNode.get(node) ?? allowedOn(cib, placements, node);
   placements.byNode.set(node, allowed);
   return allowed;
+}
+
+/**
+ * The nodes that an agent is told of. A remote node on which its resource cannot run is left out: a database would wait for it while it is offline, and ask for
+ * its attributes in every monitor.
+ */
+export function nodesFor(resource: string, cib: Element, quorumState: QuorumState | undefined): ClusterNode[] {
+  const moment = momentNow();
+  const nodes = clusterNodes(cib, quorumState, moment);
+  if (!nodes.some(({ remote }) => remote)) return nodes;
+
+  const running = new Set(runningInstances(cib, resource, quorumState, moment).map(({ node }) => node));
+  const concerns = (name: string): boolean => running.has(name) || resourcesAllowedOn(cib, name).has(baseId(resource));
+  return nodes.filter(({ name, remote }) => !remote || concerns(name));
 }
 
 function readPlacements(cib: Element): Placements {

@@ -141,7 +141,7 @@ export class RemoteSession {
   #createHandlers(): LinkHandlers {
     const { cluster, secretValue, bundle, replaceRecord, runTool } = this.#deps;
     return {
-      nodes: () => ({ nodes: cluster.nodes() }),
+      nodes: ({ resource }) => ({ nodes: cluster.nodes(resource) }),
       instances: ({ resource }) => ({ instances: cluster.instances(resource) }),
       attribute: ({ node, name }) => {
         const value = cluster.attribute(node, name);

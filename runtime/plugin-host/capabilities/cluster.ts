@@ -29,7 +29,7 @@ export function grantedCluster(
   return {
     nodes: guard(async () => {
       limits.count("cluster");
-      return viewOrRefuse(view).nodes();
+      return viewOrRefuse(view).nodes(resource);
     }),
     instances: guard(async () => {
       limits.count("cluster");

@@ -42,7 +42,7 @@ export function privateRecords({ cluster }: RecordStore): RecordStore {
   const record = (resource: string) => written.get(resource) ?? cluster?.record?.(resource);
   return {
     cluster: {
-      nodes: () => viewOrRefuse(cluster).nodes(),
+      nodes: (resource) => viewOrRefuse(cluster).nodes(resource),
       instances: (resource) => viewOrRefuse(cluster).instances(resource),
       attribute: (node, name) => cluster?.attribute(node, name),
       record,

@@ -7,15 +7,18 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
 import { id, text, value } from "../peer/kernel.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
+import { resourceSchema } from "../peer/services.ts";
 import type { Immutable } from "../peer/type-equality.ts";
 
 /** Of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
 
 const MAX_TOOL_WORDS = 256;
+const MAX_PREFLIGHT_PATHS = 64;
 
 const closed = { additionalProperties: false } as const;
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
+const strings = Type.Record(Type.String(), Type.String());
 const optionalValue = { value: Type.Optional(value) };
 const write = { name: id, value: Type.Union([value, Type.Null()]) };
 
@@ -25,7 +28,7 @@ export const pairsSchema = Type.Array(Type.Object({ name: Type.String(), value: 
 const METHODS = {
   // Served by the owner.
   nodes: {
-    params: {},
+    params: { resource },
     result: {
       nodes: Type.Array(
         Type.Object({
@@ -80,6 +83,24 @@ const METHODS = {
 
   // Served by the daemon.
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
+  preflight: {
+    params: { resource: resourceSchema, parameters: strings, meta: strings },
+    result: {
+      result: Type.Union([
+        Type.Literal("ready"),
+        Type.Object({ unknown: value }, closed),
+        Type.Object(
+          {
+            notReady: value,
+            cause: Type.Optional(Type.Enum(["file", "address", "interface", "local"])),
+            path: Type.Optional(value),
+          },
+          closed,
+        ),
+      ]),
+      paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
+    },
+  },
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 

@@ -146,8 +146,8 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   }
 
   /** This node's uncommitted value: null if removed, undefined if nothing is pending. */
-  pending(name: string): string | null | undefined {
-    return this.#held.value(this.#ownName, name);
+  pending(name: string, node = this.#ownName): string | null | undefined {
+    return this.#held.value(node, name);
   }
 
   /** Why the node cannot have transient attributes, if so. */

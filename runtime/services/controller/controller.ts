@@ -333,7 +333,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
-    const place = formatChangedPath(difference, (id) => nodeName(this.#config, Number(id)));
+    const place = formatChangedPath(difference, (id) => nodeNamed(this.#config, id)?.name ?? id);
     this.#planning.afterChange(`${place} has changed`, this.#nowMs);
   }
 

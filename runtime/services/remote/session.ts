@@ -212,6 +212,10 @@ export class RemoteSession {
     for (const open of this.#calls.values()) this.#sendCall(open);
     if (wasLost) this.#setLoss(undefined);
 
+    // Only a call makes the new daemon watch for the events of a service.
+    for (const { id: resource } of isRestarted ? daemon.recorded : [])
+      this.#step({ type: "recheck", resource, afterMs: 0, isEvent: true });
+
     if (before === undefined) this.#replay(daemon.unsettled);
     if (before === undefined || isRestarted || wasLost) this.report();
     if (before === undefined) this.#deps.onConnected(undefined);
@@ -241,10 +245,9 @@ export class RemoteSession {
 
   #leaving(): void {
     const { remote } = this.#session;
-    if (remoteState(this.#deps.cib(), remote)?.attributes["node_in_maintenance"] === "1") {
+    // If its connection is in maintenance too, no detach will follow.
+    if (remoteState(this.#deps.cib(), remote)?.attributes["node_in_maintenance"] === "1")
       this.#link.send({ type: "keep-services" });
-      return;
-    }
 
     const value = `${Math.floor((this.#nowMs + this.#deps.epochOffsetMs()) / 1000)}`;
     this.#deps.emit({ type: "attribute", remote, name: "shutdown", value, dampeningMs: 0 });

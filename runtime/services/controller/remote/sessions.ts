@@ -99,7 +99,10 @@ function recordAttach(
   const kept = isSameDaemon ? historiesOf(state) : [];
   const forgotten = isTakeover && !isSameDaemon && state !== undefined ? forgetEdits(state, remote) : [];
   const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
-  context.writer.report([...forgotten, stateEdit(remote, attributes), ...inherited], undefined);
+  // It was the former daemon that asked to leave.
+  const stays = isTakeover || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
+  const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
+  context.writer.report(edits, undefined);
 
   const text = `${remote} is connected through ${nodeName(context.config, member)}`;
   context.report({ kind: "view", code: "remote-connected", text, severity: "info", node: remote });

@@ -11,6 +11,8 @@ import type { NodeStep, Premise } from "./step.ts";
 /** Blocked fences included. */
 export type Fences = ReadonlyMap<Node, NodeStep>;
 
+const UNTOUCHED: ReadonlySet<Instance["frozen"]> = new Set(["maintenance", "node-maintenance", "unmanaged"]);
+
 export function fencesOf(cluster: Cluster, goals: Goals): Fences {
   const fences = new Map<Node, NodeStep>();
 
@@ -66,7 +68,11 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
 
   const facts = cluster.instances.flatMap((instance) => factOn(instance, node) ?? []);
   const isUnknown = facts.length === 0 && connection.active.length > 0;
-  return isUnknown || facts.some(({ role }) => role !== "Stopped");
+  // A node that is disconnected on purpose keeps what the cluster must not touch.
+  const isLeftAlone = ({ frozen }: Instance) => node.leaving && UNTOUCHED.has(frozen);
+  const isStranded = (instance: Instance) =>
+    (factOn(instance, node)?.role ?? "Stopped") !== "Stopped" && !isLeftAlone(instance);
+  return isUnknown || cluster.instances.some(isStranded);
 }
 
 function obstacle(cluster: Cluster, node: Node): Premise | undefined {

@@ -74,7 +74,7 @@ test("a lost guest needs no fence device", () => {
   assert.deepEqual([isSurvived, fencing.code, kinds.at(-1)], [true, "ready", "web restarted"]);
 });
 
-test("a start on a remote node has no preflight: that is said, and is neither a doubt nor a fault", () => {
+test("a start on a remote node that has reported no preflight is a doubt", () => {
   const parts = {
     resources: [power("n1 n2 n3 r1 r2"), R1, resource("r2"), resource("web")],
     constraints: ["r1", "r2"]
@@ -82,11 +82,8 @@ test("a start on a remote node has no preflight: that is said, and is neither a 
       .join(""),
     states: [member(1, ["r1"]), member(2, ["power"]), member(3, ["r2"]), remote("r1", ["web"]), remote("r2")],
   };
-  assert.deepEqual(
-    lossOf("r1", parts).warnings.map(({ code }) => code),
-    ["preflight-unavailable"],
-  );
+  assert.equal(lossOf("r1", parts).verdict, "unknown");
 
   const { verdict, faults, losses } = runToCompletion(assess(snapshot(parts)));
-  assert.deepEqual([verdict, faults, losses.map(({ node }) => node)], ["survives", [], ["n1", "n2", "n3", "r1", "r2"]]);
+  assert.deepEqual([verdict, faults, losses.map(({ node }) => node)], ["unknown", [], ["n1", "n2", "n3", "r1", "r2"]]);
 });

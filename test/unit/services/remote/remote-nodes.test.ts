@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
 import type { CoordinatorRequest } from "../../../../runtime/services/messages.ts";
 import { CONNECTION, configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
@@ -27,6 +28,13 @@ function request(cluster: RemoteCluster, fields: object): void {
   cluster.input(3, { type: "request", request: { id: "request", who: "test", ...fields } as CoordinatorRequest });
   cluster.run(SETTLE_MS);
   assert.equal(cluster.answers.get("request")?.outcome, "done");
+}
+
+function setMaintenance(cluster: RemoteCluster, isOn: boolean, node?: string): void {
+  const result = maintenanceEdits(cluster.node(3).machine.cib, isOn, node);
+  const edits = "edits" in result ? result.edits : assert.fail(result.refused);
+  cluster.input(3, { type: "change", request: { id: `at-${cluster.nowMs}`, who: "test", why: "test", edits } });
+  cluster.run(SETTLE_MS);
 }
 
 /** `web` was started once, never stopped, and is still monitored. */
@@ -222,36 +230,59 @@ test("a daemon that is stopped has its services moved first, is not fenced, and 
   assert.equal(cluster.whenEvent({ code: "start-failed" }), undefined);
 });
 
-describe("a loss is reported while maintenance pauses the monitors", () => {
-  function lostInMaintenance() {
-    const cluster = running({ properties: '<nvpair id="o2" name="maintenance-mode" value="false"/>' });
-    const setMaintenance = (value: string): void => {
-      const set = { name: "cluster_property_set", id: "o" };
-      const path = [{ name: "configuration" }, { name: "crm_config" }, set, { name: "nvpair", id: "o2" }];
-      const edits = [{ edit: "set", path, attributes: { value } }] as const;
-      cluster.input(3, { type: "change", request: { id: value, who: "test", why: "test", edits } });
-      cluster.run(SETTLE_MS);
-    };
+for (const [node, downMs] of [
+  ["r1", 60_000],
+  [undefined, 60_000],
+  [undefined, 1_000],
+] as const) {
+  test(`a daemon that is stopped for ${downMs} ms in the maintenance of ${node ?? "the cluster"} leaves its service, and is not fenced`, () => {
+    const cluster = running();
+    setMaintenance(cluster, true, node);
+    cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+    cluster.run(downMs);
+    assert.equal(cluster.node(4).exit?.code, 0);
 
-    setMaintenance("true");
+    cluster.startDaemon();
+    cluster.run(SETTLE_MS);
+    setMaintenance(cluster, false, node);
+    assertUndisturbed(cluster);
+  });
+}
+
+test("a restarted daemon monitors its services at once", () => {
+  const cluster = new RemoteCluster(configuration().replace('interval="1s"', 'interval="1h"')).form();
+  cluster.tellDaemon({ type: "shutdown", keepsServices: true });
+  cluster.run(1_000);
+  cluster.startDaemon();
+
+  const calls: string[] = [];
+  cluster.onAgentCall = (_, { verb, resource }) => void calls.push(`${verb} ${resource.id}`);
+  cluster.run(SETTLE_MS);
+  assert.ok(calls.includes("monitor web"));
+});
+
+describe("a loss is reported while maintenance pauses the monitors", () => {
+  function lostInMaintenance(): RemoteCluster {
+    const cluster = running();
+    setMaintenance(cluster, true);
     cluster.cut.add(2);
     cluster.run(60_000);
     assert.notEqual(cluster.whenEvent({ code: "remote-lost", node: "r1" }), undefined);
     assert.equal(cluster.count({ action: "power-off" }), 0);
-    return { cluster, endMaintenance: () => setMaintenance("false") };
+    return cluster;
   }
 
   test("and forgotten if the node is back by its end", () => {
-    const { cluster, endMaintenance } = lostInMaintenance();
+    const cluster = lostInMaintenance();
     cluster.cut.clear();
     cluster.run(SETTLE_MS);
-    endMaintenance();
+    setMaintenance(cluster, false);
     assertUndisturbed(cluster);
   });
 
   test("and otherwise the node is fenced then", () => {
-    const { cluster, endMaintenance } = lostInMaintenance();
-    endMaintenance();
+    const cluster = lostInMaintenance();
+    setMaintenance(cluster, false);
     assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1);
     assert.match(cluster.where("web").join(), /^n\d$/);
     assert.deepEqual(cluster.doubles, []);

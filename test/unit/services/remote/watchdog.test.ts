@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { promiseOfNode } from "../../../../runtime/model/watchdog.ts";
 import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
@@ -140,6 +141,15 @@ describe("a remote node is not reset", () => {
     cluster.startDaemon();
     assertNotReset(cluster);
     assert.equal(promisedMs(cluster), TOTAL_MS);
+  });
+
+  test("by a stop of its daemon in its own maintenance", () => {
+    const cluster = running();
+    const result = maintenanceEdits(cluster.node(3).machine.cib, true, "r1");
+    edit(cluster, ...("edits" in result ? result.edits : assert.fail(result.refused)));
+    cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+    assertNotReset(cluster);
+    assert.equal(cluster.node(4).exit?.code, 0);
   });
 
   test("when all members stop in maintenance", () => {

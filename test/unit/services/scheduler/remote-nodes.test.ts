@@ -70,6 +70,14 @@ test("a remote node that was fenced is fenced again only if it has run resources
   );
 });
 
+test("a remote node whose connection is disabled is fenced only for resources that the cluster manages", () => {
+  const connection = ["primitive far ocf:pacemaker:remote meta target-role=Stopped", "node far remote"];
+  const lines = ["nodes n1", ...FENCED, ...connection, "ran far start n1 0", "ran far stop n1 0"];
+  const isFenced = (meta: string) =>
+    planOf(...lines, `primitive app meta ${meta}`, "ran app start far 0").has("stonith far");
+  assert.deepEqual(["is-managed=true", "is-managed=false", "maintenance=true"].map(isFenced), [true, false, false]);
+});
+
 test("a guest's resources are stopped while its member awaits a fence, which does not wait for them", () => {
   const plan = planOf(
     "nodes n1 n2",
