@@ -42,8 +42,6 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       return `unfencing of ${premise.node.name}`;
     case "leaving":
       return `shutdown of ${premise.node.name}`;
-    case "remote-leaving":
-      return `${UNAVAILABLE.leaving} ${source.remote.name}`;
     default:
       return PLAIN_CAUSES[premise.kind];
   }
@@ -121,6 +119,8 @@ function sourceText(source: Source, node: Node): string | undefined {
       return source.instance.row.surplus ? "clone-max" : "removal from the configuration";
     case "unavailable":
       return `${UNAVAILABLE[source.state]} ${node.name}`;
+    case "remote-leaving":
+      return `${UNAVAILABLE.leaving} ${source.remote.name}`;
     default:
       return PLAIN_SOURCES[source.kind];
   }
