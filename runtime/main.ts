@@ -369,6 +369,21 @@ function formatStarted({ self, cluster }: NodeConfig, { startedMs }: NodeStart):
   return `Node ${self.name} of cluster ${cluster} has started in ${tookMs} ms (Systole ${buildVersion()}).`;
 }
 
+/** Reports the node's state to systemd. Returns the function for a reload, which reopens the log and the audit file. */
+function openService(
+  { config, host, network, audit }: Pick<ServerDeps, "config" | "host" | "network" | "audit">,
+  { log, manager }: ProcessParts,
+  closers: Closers,
+): () => void {
+  const service = reportToSystemd(config, host, network, manager);
+  closers.push(() => service?.close());
+  return () => {
+    log.reopen();
+    audit?.reopen();
+    service?.reloaded();
+  };
+}
+
 async function assemble(
   config: NodeConfig,
   keys: KeyFiles,
@@ -377,7 +392,7 @@ async function assemble(
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
-  const { log, secrets, manager } = parts;
+  const { log, secrets } = parts;
   const store = await openNodeStore(config, log, closers);
   const planner = openPlanner(log, closers);
   const machine = createMachine(config, start, store.initial, planner);
@@ -459,12 +474,6 @@ async function assemble(
   );
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
   log.write("info", formatStarted(config, start), { code: "started", ...here });
-  const service = reportToSystemd(config, host, network, manager);
-  closers.push(() => service?.close());
-  const reopenFiles = (): void => {
-    log.reopen();
-    audit?.reopen();
-    service?.reloaded();
-  };
+  const reopenFiles = openService({ config, host, network, audit }, parts, closers);
   return { ended, shutdown: () => host.shutdown(), reopenFiles };
 }

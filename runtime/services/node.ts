@@ -228,12 +228,6 @@ class ClusterNode implements NodeMachine {
       case "start-override":
         this.#router.post({ part: "kernel", input });
         break;
-      case "risk":
-        this.#router.post({ part: "alerts", input });
-        break;
-      case "check-arbiter":
-        this.#router.post({ part: "arbiter", input });
-        break;
       case "change":
         this.#change(input.request);
         break;
@@ -258,12 +252,6 @@ class ClusterNode implements NodeMachine {
       case "link-closed":
         this.#router.post({ part: this.#router.watchdogs.ownsLink(input.link) ? "watchdogs" : "connections", input });
         break;
-      case "planned":
-        this.#router.post({ part: "controller", input });
-        break;
-      case "watched":
-        this.#router.post({ part: "fencer", input });
-        break;
       case "watchdog-word":
       case "watchdog-device":
       case "slot-written":
@@ -282,6 +270,26 @@ class ClusterNode implements NodeMachine {
         break;
       case "shutdown":
         this.#shutDown();
+        break;
+      default:
+        this.#forward(input);
+    }
+  }
+
+  /** The inputs that concern only one service. */
+  #forward(input: Extract<NodeInput, { type: "risk" | "check-arbiter" | "planned" | "watched" }>): void {
+    switch (input.type) {
+      case "risk":
+        this.#router.post({ part: "alerts", input });
+        break;
+      case "check-arbiter":
+        this.#router.post({ part: "arbiter", input });
+        break;
+      case "planned":
+        this.#router.post({ part: "controller", input });
+        break;
+      case "watched":
+        this.#router.post({ part: "fencer", input });
         break;
     }
   }
