@@ -5,6 +5,7 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
 import { CONSTRAINTS, configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { handoverId } from "../records/handover.ts";
@@ -58,6 +59,12 @@ function deletion(location: Element): CibEdit {
   return { edit: "delete", path: [...CONSTRAINTS, { name: location.name, id: location.attributes["id"] ?? "" }] };
 }
 
+/** A fence device, a connection or the machine of a guest node. */
+function needsMember(cib: Element, { attributes: { id, class: agentClass } }: Element): boolean {
+  const isPartOfNode = [...remoteNodes(cib).values()].some(({ name, host }) => id === name || id === host);
+  return agentClass === "stonith" || isPartOfNode;
+}
+
 export function moveEdits(cib: Element, id: string, options: MoveOptions): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -69,6 +76,8 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   if (options.to !== undefined) {
     const node = findAnyNode(cib, options.to);
     if ("refused" in node) return node;
+    if (needsMember(cib, place.element) && remoteNodes(cib).has(node.name))
+      return { refused: `"${resource}" runs only on members, and ${node.name} is a remote node. Name a member.` };
     const obsolete = own.filter(
       (location) => location.attributes["id"] === `cli-prefer-${resource}` || nodeOf(location) === node.name,
     );
