@@ -10,6 +10,7 @@ import { nowMs } from "../os/clock.ts";
 import { errorText } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
+import { allowsMetrics } from "./acl/gate.ts";
 import { formatMetrics } from "./metrics.ts";
 
 const PATH = "/metrics";
@@ -20,12 +21,11 @@ const IDLE_MS = 30_000;
 const TIMEOUT_MS = 5_000;
 /** The metrics are computed at most this often, however many clients scrape. */
 const CACHE_MS = 1_000;
+const WITHHELD = `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See "systole docs acls".\n`;
 
 export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
   readonly report: () => StatusReport | Promise<StatusReport>;
-  /** Asked for each request. Default: yes. */
-  readonly isAllowed?: () => boolean;
   readonly statistics: Statistics;
   readonly recorder?: Pick<Recorder, "record">;
   readonly log: Pick<Log, "write">;
@@ -50,14 +50,16 @@ export function serveMetrics(
 }
 
 /** Failures are logged, not thrown. */
-export function openMetricsServer(options: MetricsServerOptions): { close(): void } {
-  const { at, report, isAllowed, statistics, recorder, log } = options;
-  let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
-  const read = (): Promise<string> => {
+export function openMetricsServer({ at, report, statistics, recorder, log }: MetricsServerOptions): { close(): void } {
+  let last: { readonly madeMs: number; readonly text: Promise<string | undefined> } | undefined;
+  /** Undefined if ACLs withhold them. */
+  const read = (): Promise<string | undefined> => {
     if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
       last = {
         madeMs: nowMs(),
-        text: Promise.resolve(report()).then((status) => formatMetrics(status, statistics, recorder?.record)),
+        text: Promise.resolve(report()).then((status) =>
+          allowsMetrics(status.cib) ? formatMetrics(status, statistics, recorder?.record) : undefined,
+        ),
       };
     return last.text;
   };
@@ -68,17 +70,9 @@ export function openMetricsServer(options: MetricsServerOptions): { close(): voi
       respond(response, 404, `The metrics are at ${PATH}.\n`);
       return;
     }
-    if (isAllowed?.() === false) {
-      respond(
-        response,
-        403,
-        `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See "systole docs acls".\n`,
-      );
-      return;
-    }
     awaitingResponse.add(request.socket);
     read().then(
-      (text) => respond(response, 200, text),
+      (text) => (text === undefined ? respond(response, 403, WITHHELD) : respond(response, 200, text)),
       (error: unknown) => {
         log.write("error", `The metrics cannot be computed (${errorText(error)}). Please report this.`, {
           code: "metrics",

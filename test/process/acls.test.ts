@@ -83,7 +83,12 @@ async function begin(t: TestContext) {
       configuration(cluster, { ...contents, options }).replace("</configuration>", ACLS),
     isWebUp: () => existsSync(state),
     starts: () => readFileSync(`${state}.log`, "utf8").split("\n").length - 1,
-    scrape: async () => (await send(`http://${metrics.address}:${metrics.port}/metrics`)).status,
+    // A node reuses its response for a second.
+    scrapes: (status: number) =>
+      eventually(
+        async () => (await send(`http://${metrics.address}:${metrics.port}/metrics`)).status === status,
+        `the metrics answer ${status}`,
+      ),
   };
 }
 
@@ -190,7 +195,7 @@ async function usesConsole(t: TestContext, { node, run, isWebUp }: Lab): Promise
 
 test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e4af94") }, async (t) => {
   const lab = await begin(t);
-  const { cluster, node, run, stored, scrape } = lab;
+  const { cluster, node, run, stored, scrapes } = lab;
 
   await t.test("ACLs that an earlier release has stored need an activation", async () => {
     await cluster.startAll(releaseProgram("7e4af94"));
@@ -201,10 +206,10 @@ test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e
     await cluster.runs(node, "web");
 
     assert.match(await run("eve", "status --json"), /property set enable-acl true/);
-    assert.equal(await scrape(), 200);
+    await scrapes(200);
     await run("root", "property set enable-acl true");
     await run("eve", "status", NOT_ALLOWED);
-    assert.equal(await scrape(), 403);
+    await scrapes(403);
   });
 
   await t.test("one command lets a user operate a tag, and nothing else", () => operatesTag(lab));
@@ -230,7 +235,7 @@ test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e
       '<acl_target id="root"><role id="none"/></acl_target><acl_target id="systole-metrics"><role id="auditor"/></acl_target>';
     await cluster.give(node, stored({ "enable-acl": "true" }).replace("</acls>", `${denial}${targets}</acls>`));
     assert.match(await run("root", "acl list"), /ACLs are enforced/);
-    assert.equal(await scrape(), 200);
+    await scrapes(200);
     await run("root", "property set enable-acl false");
     await run("eve", "resource stop ledger");
   });

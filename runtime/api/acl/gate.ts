@@ -42,7 +42,7 @@ export class AclGate {
   /** If not, nothing else of this class is needed. */
   appliesTo({ caller, actsAs }: Identity): boolean {
     if (isPrivileged(caller) && (actsAs === undefined || isExempt(actsAs))) return false;
-    return this.#isEnforced;
+    return isEnforced(this.#host.cib);
   }
 
   /** @throws SystoleError `not-allowed` */
@@ -61,15 +61,6 @@ export class AclGate {
     const privileges = this.#privilegesOf(user);
     const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
     return await callLimited({ name: user.name, privileges, call: limited }, method, params);
-  }
-
-  /** The metrics have no authentication, so an administrator decides by a role whether anybody may read them. */
-  get allowsMetrics(): boolean {
-    return !this.#isEnforced || this.#privilegesOf({ name: METRICS_USER, groups: [] }).readsAll;
-  }
-
-  get #isEnforced(): boolean {
-    return propertiesOf(this.#host.cib, momentNow()).aclsEnforced;
   }
 
   async shows(identity: Identity, event: ClusterEvent): Promise<boolean> {
@@ -116,6 +107,15 @@ export class AclGate {
     byUser.set(key, privileges);
     return privileges;
   }
+}
+
+/** The metrics have no authentication, so an administrator decides by a role whether anybody may read them. */
+export function allowsMetrics(cib: Element): boolean {
+  return !isEnforced(cib) || new Privileges(cib, rulesOf(cib, { name: METRICS_USER, groups: [] })).readsAll;
+}
+
+function isEnforced(cib: Element): boolean {
+  return propertiesOf(cib, momentNow()).aclsEnforced;
 }
 
 function nameOf({ user }: Caller): string {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { ROLES } from "../../../runtime/api/access.ts";
-import { AclGate, type Identity } from "../../../runtime/api/acl/gate.ts";
+import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import type { ApiHandlers } from "../../../runtime/api/server.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
@@ -50,8 +50,8 @@ test("a request that is about no resource needs write access to everything", asy
 });
 
 test("the metrics need a role once ACLs are enforced", () => {
-  assert.equal(new AclGate({ cib: sampleCib() }).allowsMetrics, false);
-  assert.equal(new AclGate({ cib: parseXml("<cib><configuration/></cib>") }).allowsMetrics, true);
+  assert.equal(allowsMetrics(sampleCib()), false);
+  assert.equal(allowsMetrics(parseXml("<cib><configuration/></cib>")), true);
 });
 
 const AGENT = 'class="ocf" provider="systole" type="pair"';
