@@ -97,10 +97,12 @@ function recordAttach(
     [RELEASE]: version ?? null,
   };
   const kept = isSameDaemon ? historiesOf(state) : [];
-  const forgotten = isTakeover && !isSameDaemon && state !== undefined ? forgetEdits(state, remote) : [];
+  // Start records end with a boot. Services that were left running keep their attributes, such as promotion scores.
+  const isFresh = isTakeover && !isSameDaemon && report.recorded.length === 0;
+  const forgotten = isFresh && state !== undefined ? forgetEdits(state, remote) : [];
   const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
   // It was the former daemon that asked to leave.
-  const stays = isTakeover || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
+  const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
   const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
   context.writer.report(edits, undefined);
 
