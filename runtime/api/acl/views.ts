@@ -16,7 +16,13 @@ export async function limitedStatus(
   const report = await call("status", params);
   const { cluster, node, epochMs, nodes, standing, quorum, pending, acceptsLoss, longestLagMs, stopping } = report;
   return {
-    ...{ cluster, node, epochMs, nodes, acceptsLoss, longestLagMs, stopping },
+    cluster,
+    node,
+    epochMs,
+    nodes,
+    acceptsLoss,
+    longestLagMs,
+    stopping,
     ...given({
       standing,
       quorum,
