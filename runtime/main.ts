@@ -23,7 +23,6 @@ import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
-import { rosterOf } from "./model/records/roster.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
@@ -43,6 +42,7 @@ import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
+import { refuseOlderPeers } from "./node/network/older-peers.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
 import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
@@ -267,6 +267,15 @@ function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, ne
   return stop;
 }
 
+/** Notes the loss of peers, and tells the network which to refuse. Returns a function that stops it. */
+function watchPeers(host: NodeHost, network: NetworkLink, losses: NodeLosses): () => void {
+  const refusals = [refuseOutdatedPeers(host, network), refuseOlderPeers(host, network)];
+  const changed = (): void => {
+    for (const refuse of refusals) refuse();
+  };
+  return host.events.listen({ event: (event) => losses.note(event), changed });
+}
+
 /** Returns a function that stops it. */
 function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
   const deps = { self, host, timers: realTimers, moment: momentNow };
@@ -400,7 +409,7 @@ async function assemble(
   const files = await loadSecretFiles(config, log, secrets);
   closers.push(warnOfForeignManagers(machine, log));
   const network = await openNetwork(config, parts, () =>
-    networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain, rosterOf(machine.cib)),
+    networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain, machine.cib),
   );
   closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);
@@ -465,8 +474,7 @@ async function assemble(
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, machine, secrets: clusterSecrets, cluster, redact, report });
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
-  const changed = refuseOutdatedPeers(host, network);
-  closers.push(host.events.listen({ event: (event) => losses.note(event), changed }));
+  closers.push(watchPeers(host, network, losses));
   host.start();
   closers.push(
     watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }),

@@ -1,9 +1,11 @@
 // Derives the network thread's settings from the node's configuration.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { transportAddress } from "../../model/node-list.ts";
-import type { Roster } from "../../model/records/roster.ts";
+import { requiredLevel } from "../../model/records/required-level.ts";
+import { rosterOf } from "../../model/records/roster.ts";
 import type { Contact } from "../../services/roster/contract.ts";
 import { contactsOf } from "../../services/roster/own-list.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
@@ -12,18 +14,18 @@ import { listOf } from "../config/node-file.ts";
 import type { ClusterKeys } from "./encryption.ts";
 import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
-/** `roster` is the stored one: after a restart during a change of address, only the second address may work. */
+/** `stored` has the roster: after a restart during a change of address, only the second address may work. */
 export function networkStart(
   config: NodeConfig,
   keys: ClusterKeys,
   incarnation: Incarnation,
   featureLevel: number,
   chain: ChainPosition,
-  roster?: Roster,
+  stored?: Element,
 ): NetworkStart {
   const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
   const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
-  const contacts = transport.name === "udp" ? contactsOf(roster, self.id, listOf(nodes)) : [];
+  const contacts = transport.name === "udp" ? contactsOf(stored && rosterOf(stored), self.id, listOf(nodes)) : [];
   return {
     cluster,
     ...keys,
@@ -32,6 +34,7 @@ export function networkStart(
     timing: { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs },
     incarnation,
     featureLevel,
+    requiredLevel: stored === undefined ? 0 : requiredLevel(stored),
     chain,
     transport,
     plugins,
