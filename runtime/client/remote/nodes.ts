@@ -144,6 +144,7 @@ export async function revokeRemoteKey(
   requireKnown(cib, node);
 
   if (remoteNodes(cib).get(node)?.kind === "remote") {
+    refuseIfLost(cib, node);
     const { changed, summary, settled } = await stopResources(session, node).apply(options);
     if (changed) options.onProgress?.({ kind: "step", text: summary });
     await settled(options);
@@ -160,6 +161,14 @@ export async function removeRemoteNode(session: Session, node: string, options: 
 
   await revokeRemoteKey(session, node, options);
   return new Change(session, { edit: (now) => removalEdits(now, node) }).apply(options);
+}
+
+/** The stop of its connection would wait for a fence that may never come. */
+function refuseIfLost(cib: Element, node: string): void {
+  if (!clusterStatus(cib).nodes.some(({ name, state }) => name === node && state === "unclean")) return;
+
+  const how = `Run "systole fence ${node}", or make sure that it is off and run "systole fence confirm ${node}".`;
+  throw refused("needed", `${node} is lost and not fenced yet, so nothing was changed. ${how}`);
 }
 
 function entryOf(cib: Element, node: string): Element | undefined {
