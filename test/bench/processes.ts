@@ -44,6 +44,11 @@ export function proportionalMebibytes(pid: number): number {
   return Number(/^Pss:\s+(\d+) kB$/m.exec(text)?.[1] ?? "NaN") / 1024;
 }
 
+/** Resident set size (RSS) of a process, which includes the pages that it shares. */
+export function residentMebibytes(pid: number): number {
+  return Number(/^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? "NaN") / 1024;
+}
+
 /** What the lab's links have sent from the network namespace of a process, with all headers. */
 export function sentBytes(pid: number): number {
   const lines = readFileSync(`/proc/${pid}/net/dev`, "utf8").split("\n");

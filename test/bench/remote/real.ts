@@ -12,8 +12,7 @@ import { eventually } from "../../eventually.ts";
 import { type Cluster, type ClusterNode, configuration, dummy } from "../../lab/cluster.ts";
 import { RemoteNodes } from "../../lab/remote-nodes.ts";
 import { median } from "../figures.ts";
-import { memoryOf } from "../footprint-memory.ts";
-import { cpuTimeMs, sentBytes } from "../processes.ts";
+import { cpuTimeMs, residentMebibytes, sentBytes } from "../processes.ts";
 import { type Member, raisePriority, withCluster } from "../with-cluster.ts";
 
 /** As `systole remote add` creates it. */
@@ -93,11 +92,10 @@ class GrowingCluster {
     const after = sample();
 
     const rate = (name: keyof typeof before): number => (after[name] - before[name]) / seconds;
-    const residentMiB = (pid: number): number => memoryOf([pid]).get(pid)?.residentMiB ?? Number.NaN;
-    const daemonsMiB = this.#daemonPids.map(residentMiB);
+    const daemonsMiB = this.#daemonPids.map(residentMebibytes);
     return [
       `all nodes send ${(rate("bytes") / 1e3).toFixed(1)} kB/s`,
-      `a member has ${(sum(memberPids.map(residentMiB)) / memberPids.length).toFixed(0)} MiB and takes ${(rate("membersMs") / memberPids.length).toFixed(1)} ms/s`,
+      `a member has ${(sum(memberPids.map(residentMebibytes)) / memberPids.length).toFixed(0)} MiB and takes ${(rate("membersMs") / memberPids.length).toFixed(1)} ms/s`,
       `a daemon has ${median(daemonsMiB).toFixed(0)} MiB (at most ${Math.max(...daemonsMiB).toFixed(0)}) and takes ${(rate("daemonsMs") / daemonsMiB.length).toFixed(1)} ms/s`,
     ].join("; ");
   }
