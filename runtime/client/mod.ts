@@ -1,6 +1,7 @@
 // `systole/client`: the administrative operations of a cluster as a typed library. See docs/client.md.
 
 import { DEFAULT_SOCKET } from "../os/paths.ts";
+import * as acls from "./acls.ts";
 import * as alerts from "./alerts.ts";
 import { backup } from "./backup.ts";
 import { thisUser } from "./caller.ts";
@@ -43,7 +44,6 @@ import { describeResources } from "./resources/show.ts";
 import * as update from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
 import { SIGNATURES } from "./signatures.ts";
-import * as acls from "./acls.ts";
 import * as tags from "./tags.ts";
 import * as tickets from "./tickets.ts";
 import { whatIf } from "./what-if/what-if.ts";

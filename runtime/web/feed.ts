@@ -3,12 +3,12 @@
 
 import { type Cluster, connect } from "../client/mod.ts";
 import { given } from "../kernel/objects.ts";
-import { connectAs } from "./feed/node-connection.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { FeedMessage } from "./contract.ts";
-import type { DemoControls } from "./demo-routes.ts";
+import type { DemoControls } from "./demo-controls.ts";
 import { Broadcast } from "./feed/broadcast.ts";
 import { Follower, type FollowerSink } from "./feed/follower.ts";
+import { connectAs } from "./feed/node-connection.ts";
 import { QueryPool } from "./query-threads/pool.ts";
 
 /** The page's watchdog (runtime/console/data/watchdog.ts) expects this. */
@@ -37,7 +37,8 @@ export class Feeds {
   /** @throws SystoleError `stopping` */
   of(aclUser: string | undefined): Feed {
     if (this.#isClosed) throw new SystoleError("stopping", "The console's server is stopping.");
-    const feed = this.#all.get(aclUser) ?? new Feed(this.#sockets, { demo: this.#demo, aclUser, queries: this.#queries });
+    const feed =
+      this.#all.get(aclUser) ?? new Feed(this.#sockets, { demo: this.#demo, aclUser, queries: this.#queries });
     this.#all.set(aclUser, feed);
     return feed;
   }

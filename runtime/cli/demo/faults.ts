@@ -2,7 +2,7 @@
 
 import { SystoleError } from "../../os/errors.ts";
 import type { DemoAction, DemoNodeState } from "../../web/contract.ts";
-import type { DemoControls } from "../../web/demo-routes.ts";
+import type { DemoControls } from "../../web/demo-controls.ts";
 import type { DemoCluster, DemoNode } from "./cluster.ts";
 import { nodeNamed } from "./operator.ts";
 import type { Relay } from "./relay.ts";

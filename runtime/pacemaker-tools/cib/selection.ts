@@ -4,9 +4,9 @@ import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
-import { ToolError } from "../exit-codes.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { selectBySteps } from "../../model/xpath/select.ts";
+import { ToolError } from "../exit-codes.ts";
 import { elementOf, isComment, lineage, type Position } from "./tree.ts";
 
 export const INDENTED = { indent: "  " };

@@ -3,11 +3,11 @@
 import { formatXml } from "../../compat/xml.ts";
 import { withAttributes } from "../../kernel/cib/element.ts";
 import { emptyCib, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";
+import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { callFailed } from "../cib/failures.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
 import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
 import { findSection, formatMatches, INDENTED, scopePath, xpathSelector } from "../cib/selection.ts";
-import { parseSimplePath } from "../../model/xpath/parse.ts";
 import type { ToolContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";
 import type { Options } from "../options.ts";
@@ -51,8 +51,7 @@ export const tool = defineTool({
   summary: "Queries and changes the CIB as XML. Changes appear in `systole cib history`, and can be undone.",
   options: OPTIONS,
   unsupported: {
-    "--user -U --show-access -S":
-      'Run the command as that user. "systole acl list" shows the roles.',
+    "--user -U --show-access -S": 'Run the command as that user. "systole acl list" shows the roles.',
     "--node -N --host -h": "All nodes have the same CIB. Run the command on the node that you mean.",
     "--md5-sum -5 --md5-sum-versioned -6": "Systole keeps no signature files. To compare two CIBs, use crm_diff.",
     "--no-bcast -b": "A change always applies to all nodes.",

@@ -3,10 +3,10 @@
 import { randomUUID } from "node:crypto";
 import { Secrets } from "../../client/change/secrets.ts";
 import type { Progress } from "../../client/change/types.ts";
-import type { Feed } from "../feed.ts";
 import type { Cluster } from "../../client/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
+import type { Feed } from "../feed.ts";
 import { applyAction } from "./apply.ts";
 import type { Action, ApplyRequest, Outcome, PreviewRequest, PreviewResponse } from "./contract.ts";
 import { type Previewed, previewAction } from "./preview.ts";
@@ -85,7 +85,9 @@ export class Proposals {
       proposal.outcome = { state: "running", text: isStatus ? text : (proposal.outcome?.text ?? ""), details: notices };
     };
     const options = { onProgress, signal: this.#closing, ...given({ reason }) };
-    const outcome = await this.#connected(feed, holder, (cluster) => applyAction(cluster, action, approval, options)).catch(
+    const outcome = await this.#connected(feed, holder, (cluster) =>
+      applyAction(cluster, action, approval, options),
+    ).catch(
       (error: unknown): Outcome => ({ state: "refused", code: "not-running", text: errorText(error), details: [] }),
     );
     // A failure lists its incidents itself.

@@ -1,10 +1,10 @@
 // Opens connections to a node on behalf of a viewer, and notices when it stops responding.
 
 import { type Connection, connectApi } from "../../client/connection.ts";
-import { given } from "../../kernel/objects.ts";
-import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
 import { type Cluster, connect } from "../../client/mod.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
+import { given } from "../../kernel/objects.ts";
+import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
 import { OUTPUT_FEATURE_LEVEL } from "../../protocol/peer/output.ts";
 
 const PROBE_INTERVAL_MS = 500;

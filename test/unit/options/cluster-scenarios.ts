@@ -1,9 +1,9 @@
 // What each cluster property does on a running cluster.
 
+import { AclGate } from "../../../runtime/api/acl/gate.ts";
 import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
-import { AclGate } from "../../../runtime/api/acl/gate.ts";
 import { cibOf, Machines } from "./machines.ts";
 import { Running } from "./running.ts";
 import { calls, hosts, list, nodesWith, ON_N1, onN1, SCORED, type Scenarios, standby } from "./scenario.ts";

@@ -1,12 +1,11 @@
 // Judges what `cib verify` has found on this machine: what would not run or not fence blocks the migration.
 
-import { childrenNamed } from "../../../kernel/cib/element.ts";
-import { ruleOf } from "../../../model/acl/rules.ts";
-import { configSection } from "../../../model/cib/sections.ts";
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { ruleOf } from "../../../model/acl/rules.ts";
 import { REMOTE_AGENT } from "../../../model/cib/remote-nodes.ts";
 import { agentOf, type ConfiguredResource } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { ALERT_DIRECTORIES } from "../../../node/config/config.ts";
@@ -66,7 +65,9 @@ function aclFindings({ cib, properties }: Draft): Finding[] {
   );
   const unusable = permissions
     .filter(({ paths }) => paths === undefined)
-    .map(({ id }) => blocking("acls", `The XPath of the ACL permission "${id}" cannot be used. Rewrite it (docs/acls.md).`));
+    .map(({ id }) =>
+      blocking("acls", `The XPath of the ACL permission "${id}" cannot be used. Rewrite it (docs/acls.md).`),
+    );
   const text =
     'ACLs stay in force. Their users need the group "systole-admin" in place of "haclient", or "systole" if they only read (docs/acls.md).';
   return [...unusable, note("acls", text)];
