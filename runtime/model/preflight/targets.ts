@@ -42,6 +42,8 @@ export function isPromotable(resource: ConfiguredResource): boolean {
 function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment) {
   const { input } = configurationAt(cib, moment);
   const [banned, allowed] = [new Set<string>(), new Set<string>()];
+  /** For each id with an exclusive constraint: whether one of them names the node. */
+  const exclusive = new Map<string, boolean>();
 
   for (const { constraint, ids } of locatedResources(cib)) {
     const reference = childNamed(constraint, "rule");
@@ -51,11 +53,13 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
       rule === undefined
         ? sameText(node, attributes.get("#uname"))
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
+    if (sameText(constraint.attributes["resource-discovery"], "exclusive"))
+      for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
     if (!applies || /^(?:promoted|master)$/i.test(role)) continue;
 
     for (const id of ids) ((parseScore(score) ?? 0) <= -INFINITY ? banned : allowed).add(id);
   }
-  return { banned, allowed };
+  return { banned, allowed, exclusive };
 }
 
 /** The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and nothing that runs in a container. */
@@ -63,7 +67,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
   const configuration = configurationAt(cib, moment);
   const { maintenance, symmetric } = propertiesIn(configuration);
   const attributes = ruleAttributes(cib, moment, node);
-  const { banned, allowed } = locationsOn(cib, attributes, moment);
+  const { banned, allowed, exclusive } = locationsOn(cib, attributes, moment);
   const isNodePaused = maintenance || isTrue(attributes.get("maintenance"));
 
   const targets = new Map<string, Target>();
@@ -73,6 +77,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
     if (agentOf(resource) === REMOTE_AGENT) continue;
     if (lineage.some((one) => one.config.name === "bundle" || banned.has(one.id))) continue;
     if (!symmetric && !lineage.some((one) => allowed.has(one.id))) continue;
+    if (exclusive.get(lineage.at(-1)?.id ?? id) === false) continue;
 
     const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));
     targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused });

@@ -86,10 +86,14 @@ function allowedOn(cib: Element, { cluster, changing }: Placements, name: string
   const banned = new Set(bans.flatMap(({ subject }) => subject.rows.flat()));
   const invitations = cluster.locations.filter((one) => !isFixed(one) || (one.scores.get(node) ?? -1) >= 0);
   const invited = new Set(invitations.map(({ subject }) => subject.service));
+  const exclusive = cluster.locations.filter(({ discovery, subject }) => discovery === "exclusive" && subject.whole);
+  const confined = new Set(exclusive.filter(isFixed).map(({ subject }) => subject.service));
+  for (const one of exclusive) if (!isFixed(one) || one.scores.has(node)) confined.delete(one.subject.service);
   const bundled = new Set(bundles.flatMap(primitiveIds));
 
   const allowed = cluster.services
     .filter((service) => cluster.definitions.properties.symmetric || invited.has(service))
+    .filter((service) => !confined.has(service))
     .flatMap((service) => service.rows.flatMap((row) => row.instances))
     .filter((instance) => !banned.has(instance) && !instance.primitive.isFenceDevice);
   return new Set(allowed.map(({ id }) => baseId(id)).filter((id) => !bundled.has(id)));

@@ -22,7 +22,8 @@ const CONFIG = { detectionTimeoutMs: 5_000, heartbeatIntervalMs: 200, persistTim
 /** Runs on the first remote node, or else on the second. */
 const MOVING = "moving";
 const JOINS_AT_ONCE = 3;
-const SETTLE_MS = 3_000;
+/** The members prepare for a failover once the cluster has been quiet for two seconds. */
+const SETTLE_MS = 4_000;
 
 /** `epochMs` is the beginning of the coordinator's step, and `receivedMs` is after its end. A plan may lie between them. */
 type ReceivedEvent = ClusterEvent & { readonly receivedMs: number };
