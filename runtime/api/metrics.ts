@@ -6,6 +6,7 @@ import { remoteNodes } from "../model/cib/remote-nodes.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDisabledNode, isRemote } from "../model/status/remote-nodes.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
+import { isLeaf } from "../model/status/resources.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";
@@ -152,7 +153,9 @@ const isRunning = (activity: Activity): boolean => activity.role !== "Stopped" &
 /** One sample for each primitive, at any depth. */
 function counts(resources: readonly ResourceStatus[], isCounted: (activity: Activity) => boolean): Sample[] {
   return resources.flatMap(({ id, kind, activities, members }) => {
-    const own = kind === "primitive" ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }] : [];
+    const own = isLeaf({ kind, members })
+      ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }]
+      : [];
     return [...own, ...counts(members, isCounted)];
   });
 }

@@ -51,7 +51,9 @@ function section(
     ["| option | values | default | meaning |", "|---|---|---|---|", ...rows].join("\n"),
     ...(others.length === 0 ? [] : [`Aliases: ${others.join(", ")}.`]),
     ...(ignored.length === 0 ? [] : [`Accepted, but without effect: ${ignored.join(", ")}.`]),
-    `The same as the default, and so without effect: ${inert.map((setting) => `\`${setting}\``).join(", ")}.`,
+    ...(inert.length === 0
+      ? []
+      : [`The same as the default, and so without effect: ${inert.map((setting) => `\`${setting}\``).join(", ")}.`]),
   ].join("\n\n");
 }
 

@@ -1,6 +1,8 @@
 // Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only the attributes of that node.
 
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { recordedWho } from "../../client/caller.ts";
 import { BugError } from "../../kernel/assert.ts";
 import { agentAuthor } from "../../kernel/cib/authors.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -16,6 +18,7 @@ import type { ToolCaller } from "../../node/remote/session.ts";
 import { attributesOf } from "../../node/remote/view.ts";
 import { nowMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
+import { refused } from "../../os/errors.ts";
 import { withClusterProperties } from "../../pacemaker-tools/cib/presentation.ts";
 import type { LocalNode, ToolContext } from "../../pacemaker-tools/context.ts";
 import { ToolError } from "../../pacemaker-tools/exit-codes.ts";
@@ -26,6 +29,7 @@ import type { RemoteAttribute } from "../../services/remote/contract.ts";
 import { AgentChanges } from "../agent-changes.ts";
 import { hasAtMost } from "../cluster-tool.ts";
 import { takeTurn } from "../turns.ts";
+import { mayWriteOnHost } from "./host-attributes.ts";
 import { visibleConfiguration } from "./visible-cib.ts";
 
 /** The tools that agents use. The others administer the cluster, or run on files. */
@@ -49,7 +53,7 @@ const PAUSE_FACTOR = 3;
 const NEEDS_PROCESS: LinkResult<"tool"> = { out: "", err: "", writes: [] };
 
 export interface RemoteToolDeps {
-  readonly host: Pick<NodeHost, "cib" | "standing" | "change">;
+  readonly host: Pick<NodeHost, "cib" | "standing" | "change" | "request">;
   readonly config: Pick<NodeConfig, "cluster" | "nodes">;
   readonly redactor: Pick<Redactor, "redactCib">;
   readonly report: () => Promise<StatusReport>;
@@ -130,7 +134,7 @@ export class RemoteTools {
     });
   }
 
-  #localNode({ pending }: LinkParams<"tool">, caller: ToolCaller, writes: RemoteAttribute[]): LocalNode {
+  #localNode({ pending, resource }: LinkParams<"tool">, caller: ToolCaller, writes: RemoteAttribute[]): LocalNode {
     const { host, config, redactor, report } = this.#deps;
     const members = new Set(host.standing?.view.members.map(({ id }) => id));
     return {
@@ -143,11 +147,24 @@ export class RemoteTools {
       },
       pendingAttribute: (name) => [...pending, ...writes].findLast((write) => write.name === name)?.value,
       setAttribute: async (node, name, value, dampeningMs) => {
-        if (node !== caller.node) throw foreignChange(caller.node);
+        if (node !== caller.node) return await this.#setOnHost(caller, resource, node, { name, value, dampeningMs });
         requireAllowed(host.cib, node, name, value);
         writes.push({ name, value, dampeningMs });
       },
     };
+  }
+
+  async #setOnHost(caller: ToolCaller, resource: string | undefined, node: string, write: RemoteAttribute) {
+    const { host } = this.#deps;
+    const { node: guest, entitlements } = caller;
+    const { name, value } = write;
+    const isCovered = resource !== undefined && entitlements.covers(resource);
+    if (!isCovered || !mayWriteOnHost(host.cib, { guest, resource, node, name })) throw foreignChange(guest);
+    requireAllowed(host.cib, node, name, value);
+
+    const who = recordedWho(agentAuthor(resource, guest));
+    const outcome = await host.request({ request: "attribute", id: randomUUID(), node, ...write, who });
+    if (outcome.outcome !== "done") throw refused({ relayed: outcome.code }, outcome.reason);
   }
 }
 

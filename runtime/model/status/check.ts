@@ -3,6 +3,7 @@
 import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./format.ts";
 import { isConnection, isDisabledNode, isRemote } from "./remote-nodes.ts";
 import { degradations, degradationText } from "./reports.ts";
+import { isLeaf } from "./resources.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
@@ -56,7 +57,7 @@ export function outageFindings({ resources, maintenance }: ClusterStatus): Findi
 function resourceFindings(resource: ResourceStatus, disabledAbove: boolean): Finding[] {
   const { id, members, activities } = resource;
   const disabled = disabledAbove || resource.disabled;
-  if (resource.kind !== "primitive") return members.flatMap((member) => resourceFindings(member, disabled));
+  if (!isLeaf(resource)) return members.flatMap((member) => resourceFindings(member, disabled));
   if (isConnection(resource)) return [];
   if (activities.some(({ blocked }) => blocked)) {
     return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
@@ -84,7 +85,10 @@ export function promotablePrimitives(resources: readonly ResourceStatus[], isPro
   return resources.flatMap((resource) => {
     const { kind, members } = resource;
     if (kind === "primitive") return isPromotable ? [resource] : [];
-    return promotablePrimitives(members, isPromotable || kind === "promotable");
+    const hasRoles = members.some(({ activities }) =>
+      activities.some(({ role }) => role === "Promoted" || role === "Unpromoted"),
+    );
+    return promotablePrimitives(members, isPromotable || kind === "promotable" || (kind === "bundle" && hasRoles));
   });
 }
 
@@ -121,8 +125,9 @@ export function countRunning(resources: readonly ResourceStatus[]): { readonly r
   for (const { kind, activities, members } of resources) {
     const below = countRunning(members);
     const runs = activities.some((one) => one.role !== "Stopped" && !one.failed && (!one.unclean || one.leftRunning));
-    running += below.running + (runs ? 1 : 0);
-    all += below.all + (kind === "primitive" ? 1 : 0);
+    const counts = isLeaf({ kind, members });
+    running += below.running + (counts && runs ? 1 : 0);
+    all += below.all + (counts ? 1 : 0);
   }
   return { running, all };
 }

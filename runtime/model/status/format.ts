@@ -6,6 +6,7 @@ import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
 import { isDegraded } from "./reports.ts";
+import { isLeaf } from "./resources.ts";
 import type {
   Activity,
   ClusterStatus,
@@ -158,7 +159,7 @@ export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["
 export function resourceLabel(resource: ResourceStatus): StatusLabel {
   const { activities, failed, disabled } = resource;
   const flags = resourceFlags(resource);
-  if (resource.kind !== "primitive") {
+  if (!isLeaf(resource)) {
     const own = activities.length === 0 ? "" : whereText(activities);
     return { sign: "open", nameTone: failed ? "bad" : "plain", text: own + flags, tone: "warn" };
   }

@@ -1,6 +1,7 @@
 // Summarizes the cluster's health in one line and a few counts.
 
 import type { Problem } from "./problems/problem.ts";
+import { isLeaf } from "./resources.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
 import type { ResourceWord, States } from "./states.ts";
 
@@ -17,7 +18,7 @@ export function healthOf(status: ClusterStatus, states: States, problems: readon
   const counts = new Map<ResourceWord, number>();
   const count = ({ id, kind, members }: ResourceStatus): void => {
     const word = states.resources[id];
-    if (kind === "primitive" && word !== undefined) counts.set(word, (counts.get(word) ?? 0) + 1);
+    if (isLeaf({ kind, members }) && word !== undefined) counts.set(word, (counts.get(word) ?? 0) + 1);
     members.forEach(count);
   };
   status.resources.forEach(count);

@@ -31,6 +31,12 @@ interface Verdict extends Pick<NodeFacts, "leftRunning"> {
   readonly reason?: string;
 }
 
+const RECONNECTING: Verdict = {
+  state: "pending",
+  connection: "reconnecting",
+  reason: "no member holds its connection at the moment",
+};
+
 /** A guest's machine may run on a remote node, and a bundle's container on either. */
 const HOSTS_FIRST = ["remote", "guest", "bundle"];
 
@@ -115,8 +121,7 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   }
 
   // Its services run on while no member holds the connection.
-  if (resources > 0 || activeOf(node.name, evidence).length > 0)
-    return { state: "pending", connection: "reconnecting", reason: "no member holds its connection at the moment" };
+  if (resources > 0 || activeOf(node.name, evidence).length > 0) return RECONNECTING;
   return absent(node, failed.length > 0 ? "unreachable" : "stopped", evidence);
 }
 
@@ -127,6 +132,11 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
         activity.failed || (activity.role !== "Stopped" && evidence.judged.get(on)?.state === "unclean"),
     );
   const runs = activeOf(host, evidence).length > 0;
+
+  const hasFailed = (evidence.byResource.get(node.name) ?? []).some(({ activity }) => activity.failed);
+  const hasOwner = activeOf(node.name, evidence).some((one) => evidence.judged.get(one.node)?.state !== "unclean");
+  const isExpected = node.nodeState?.attributes["expected"] === "member";
+  if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) return RECONNECTING;
 
   if (isDown(host) || isDown(node.name)) {
     const reason = isDown(host) ? `${host} has failed, or its node is lost` : "its connection was lost";

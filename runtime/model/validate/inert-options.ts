@@ -35,13 +35,13 @@ export const INERT_PROPERTIES: InertOptions<PropertyName> = {
 };
 
 export const INERT_RESOURCE_META: InertOptions<ResourceMetaName> = {
-  names: ["container-attribute-target"],
+  names: [],
   values: ["multiple-active=stop_only"],
 };
 
 export const INERT_OPERATION_META: InertOptions<OperationMetaName> = {
   names: ["record-pending"],
-  values: ["on-fail=restart-container"],
+  values: [],
 };
 
 /** What has no effect: the name, or `name=value`. Undefined if the setting has one. */

@@ -119,7 +119,9 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "clone-max": option("For a clone: how many instances run. Without this, one for each node."),
   "clone-min": option("For a clone: how many instances must run before its dependents start.", "0"),
   "clone-node-max": option("For a clone: how many instances may run on one node.", "1"),
-  "container-attribute-target": IGNORED,
+  "container-attribute-target": option(
+    "In a bundle or on a guest node: with host, its promotion score and notifications refer to the node of the container or machine.",
+  ),
   critical: option("When it fails, the resources grouped or colocated with it move too.", "true"),
   "failure-timeout": option("Failures expire after this time; 0: never.", "0"),
   "follow-carrier": option("For a virtual IP: it prefers the nodes on which its link has a carrier.", "false"),
@@ -171,7 +173,7 @@ export const OPERATION_META_DESCRIPTIONS: Readonly<Record<OperationMetaName, Opt
   enabled: option("Whether the operation runs at all.", "true"),
   interval: option("How often it is repeated; 0: not at all.", "0"),
   "on-fail": option(
-    "What a failure leads to: restart, ignore, block, stop, demote, standby or fence. A stop that fails leads to a fence.",
+    "What a failure leads to: restart, ignore, block, stop, demote, standby or fence; in a bundle or on a guest node also restart-container. A stop that fails leads to a fence.",
   ),
   "record-pending": option(
     "No effect: the CIB gets an operation with its result. Commands that wait ask the nodes.",

@@ -1,4 +1,4 @@
-// Finds the bundles that cannot run: those of another engine than Podman, and those whose agents are not installed.
+// Finds the bundles that cannot run: those of another engine than Podman, those that cannot be reached, and those whose agents are not installed.
 
 import { childNamed } from "../../kernel/cib/element.ts";
 import type { Problems } from "../../model/validate/problem.ts";
@@ -21,6 +21,12 @@ export async function checkBundle(
 
   const network = childNamed(element, "network")?.attributes ?? {};
   const hasAddresses = network["ip-range-start"] !== undefined;
+  if (childNamed(element, "primitive") !== undefined && !hasAddresses && network["control-port"] === undefined) {
+    const text =
+      "The members cannot reach the resource in this bundle. Give it ip-range-start or control-port (in TypeScript: firstAddress or controlPort).";
+    problems.add("error", "missing-parameter", place, text);
+  }
+
   for (const type of hasAddresses ? ["podman", "IPaddr2"] : ["podman"]) {
     const metadata = await installed({ provider: "heartbeat", type });
     if (typeof metadata === "string") problems.add("warning", "plugin-missing", place, metadata);

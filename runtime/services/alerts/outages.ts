@@ -8,6 +8,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { Configured } from "../../model/status/configured.ts";
+import { isLeaf } from "../../model/status/resources.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
@@ -104,8 +105,9 @@ function* outagesOf({ cib, standing, epochMs, zoneMinutes }: OutageInput): Steps
     const members = primitivesOf(resource);
     // The members of a group that follow a disabled one are stopped on purpose, too.
     const disabledAt = members.findIndex(({ disabled }) => disabled);
-    const wanted = members.slice(0, disabledAt < 0 ? undefined : disabledAt).filter(({ id }) => {
+    const wanted = members.slice(0, disabledAt < 0 ? undefined : disabledAt).filter(({ id, managed, maintenance }) => {
       const primitive = primitives.get(id);
+      if (resource.kind === "bundle") return primitive?.isManaged ?? (managed && !maintenance);
       return primitive?.isManaged === true && primitive.isProbed;
     });
     const down = wanted.find(({ activities }) => activities.every(({ role, failed }) => role === "Stopped" || failed));
@@ -120,5 +122,5 @@ function* outagesOf({ cib, standing, epochMs, zoneMinutes }: OutageInput): Steps
 }
 
 function primitivesOf(resource: ResourceStatus): ResourceStatus[] {
-  return resource.kind === "primitive" ? [resource] : resource.members.flatMap(primitivesOf);
+  return isLeaf(resource) ? [resource] : resource.members.flatMap(primitivesOf);
 }

@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { ExecutorInput } from "../executor/contract.ts";
 import { OCF_GENERIC_ERROR, OCF_NOT_RUNNING, OCF_OK } from "../executor/ocf.ts";
@@ -28,6 +29,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   readonly #deadlines = new Deadlines();
   readonly #starts = new Map<string, { readonly callId: number; readonly untilMs: number }>();
   readonly #links = new Map<LinkId, string>();
+  readonly #attached = new Set<LinkId>();
   readonly #absent: AbsentNodes;
   #cib: Element;
   #allowed: boolean | undefined;
@@ -131,9 +133,16 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   #receive(input: LinkInput): void {
     const remote = this.#links.get(input.link);
     if (input.type === "link-closed") this.#links.delete(input.link);
+    if (input.type === "link-closed" && this.#attached.delete(input.link)) this.#recheckHost(remote ?? "");
 
     if (remote === undefined) this.#absent.receive(input);
     else this.#run(remote, (session) => session.receive(input));
+  }
+
+  /** A container that dies closes its link at once. Its monitor can tell that long before the silence counts. */
+  #recheckHost(remote: string): void {
+    const resource = remoteNodes(this.#cib).get(remote)?.host;
+    if (resource !== undefined) this.#emit({ type: "recheck", resource, afterMs: 0, isEvent: true });
   }
 
   #order({ remote, epoch, order }: RemoteOrder): void {
@@ -245,7 +254,11 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   }
 
   #emit(effect: ConnectionsEffect): void {
-    if (effect.type === "link-close") this.#links.delete(effect.link);
+    if (effect.type === "link-attached") this.#attached.add(effect.link);
+    if (effect.type === "link-close") {
+      this.#links.delete(effect.link);
+      this.#attached.delete(effect.link);
+    }
     this.#effects.push(effect);
   }
 

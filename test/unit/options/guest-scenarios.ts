@@ -41,7 +41,22 @@ function migration(meta: Values): string {
     : "restarts";
 }
 
+/** Where a bundle's resource is promoted, if only n2 has a score for it. */
+function promotion(meta: Values): string {
+  const inside = resource("db", pairs("meta_attributes", "db-meta", meta));
+  const bundle = `<bundle id="box"><podman image="app" replicas="3" promoted-max="1"/><network control-port="3121"/>${inside}</bundle>`;
+  const score = `<transient_attributes id="2">${pairs("instance_attributes", "status-2", { "master-db": "5" })}</transient_attributes>`;
+  const states = [member(1), member(2).replace("</node_state>", `${score}$&`), member(3)];
+  const cib = remoteCib({ resources: [power("n1 n2 n3"), bundle], constraints: "", states });
+
+  const promote = schedule(cib, OPTIONS).graph.synapses.find(
+    ({ action }) => action.kind === "resource" && action.operation === "promote",
+  );
+  return promote?.action.attributes["CRM_meta_physical_host"] ?? "none";
+}
+
 export const GUEST_SCENARIOS: Scenarios = {
+  "container-attribute-target": { run: promotion, unset: "none", values: { host: "n2" } },
   "remote-node": {
     run: (meta) => connectionActions(cibWith(meta))[0]?.primitive?.id ?? "none",
     unset: "none",

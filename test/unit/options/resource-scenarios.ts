@@ -282,7 +282,8 @@ export const OPERATION_SCENARIOS: Scenarios = {
       standby: "demote n1, stop n1, promote n2",
       fence: "power-off n1",
     },
-    implied: ["restart"],
+    // Outside a container. test/unit/services/remote/remote-nodes.test.ts has its effect on a guest.
+    implied: ["restart", "restart-container"],
   },
   role: {
     run: (monitor) =>

@@ -9,6 +9,7 @@ import { failCountText, failedOperationTexts } from "../format.ts";
 import { needsFence } from "../nodes.ts";
 import { isConnection } from "../remote-nodes.ts";
 import { degradations } from "../reports.ts";
+import { isLeaf } from "../resources.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../schema.ts";
 import type { States } from "../states.ts";
 import { named, type Problem, sentence } from "./problem.ts";
@@ -59,7 +60,7 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
 
 function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: boolean): Primitive[] {
   const isDisabled = isDisabledAbove || resource.disabled;
-  if (resource.kind !== "primitive") return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
+  if (!isLeaf(resource)) return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
   if (isConnection(resource)) return [];
   const isUp = resource.activities.some(
     ({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed),

@@ -2,7 +2,9 @@
 
 import { type Element, sameKey } from "../../../kernel/cib/element.ts";
 import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
+import { remoteKeyName } from "../../../model/records/cluster-secrets.ts";
 import { PARAMETERS_PREFIX } from "../../../model/records/renamed-parameters.ts";
+import { CLUSTER_SECRET } from "../../../model/records/safety-state.ts";
 
 const BOOKKEEPING = new Set([
   "epoch",
@@ -15,8 +17,10 @@ const BOOKKEEPING = new Set([
   "dc-uuid",
 ]);
 
-/** Prefix of Systole's own properties and of operators' notes, on which no plan depends. The records of agents' parameters are the exception. */
+/** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
 const OWN_PROPERTY = "systole-";
+/** The exceptions: the records of agents' parameters, and the keys of remote nodes, without which a guest has no connection. */
+const PLANNED_WITH = [PARAMETERS_PREFIX, `${CLUSTER_SECRET.name}${remoteKeyName("")}`];
 const PROPERTIES = "cluster_property_set";
 
 /** The path of the first change that `expected` (`before` plus the coordinator's edits) does not explain. Edits that are still missing are ignored. */
@@ -111,7 +115,7 @@ function differenceFrom(
 
 function isOwnProperty(pair: Element): boolean {
   const { name = "" } = pair.attributes;
-  return pair.name === "nvpair" && name.startsWith(OWN_PROPERTY) && !name.startsWith(PARAMETERS_PREFIX);
+  return pair.name === "nvpair" && name.startsWith(OWN_PROPERTY) && !PLANNED_WITH.some((one) => name.startsWith(one));
 }
 
 function sameTree(one: Element, other: Element): boolean {

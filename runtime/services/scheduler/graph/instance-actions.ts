@@ -1,5 +1,6 @@
 // The actions on instances, with the parameters and meta attributes that their agents receive.
 
+import { isNative } from "../../executor/ocf.ts";
 import type { GraphAction, GraphPrimitive } from "../../transition.ts";
 import { containerOf } from "../chores/probes.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -97,7 +98,8 @@ export class InstanceActions {
     const parameters = withOperationParameters(definitions, configured, operation, node);
 
     const isContent = service.definition.kind === "bundle" && primitive.implicit === undefined;
-    const ip = isContent ? service.definition.replicas[row.index]?.ip : undefined;
+    // A plugin refuses the parameters that it has not declared.
+    const ip = isContent && !isNative(primitive.agent) ? service.definition.replicas[row.index]?.ip : undefined;
     return ip === undefined ? parameters : new Map([...parameters, ["pcmk_external_ip", ip]]);
   }
 

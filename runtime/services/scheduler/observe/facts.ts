@@ -4,6 +4,7 @@ import { NONE } from "../../../kernel/objects.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
 import { isAnonymous } from "./binding.ts";
@@ -11,6 +12,7 @@ import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
+import { hasEpoch } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
 import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
 
@@ -105,6 +107,8 @@ function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, 
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
   if (isRemote && !meta.has("on-fail")) return "restart";
+  // The fence of a guest is the restart of its machine or container.
+  if (node.kind === "guest" && hasEpoch(node) && sameText(meta.get("on-fail"), "restart-container")) return "fence";
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 

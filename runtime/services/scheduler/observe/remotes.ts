@@ -4,12 +4,13 @@ import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
-import { stillResponds } from "./queries.ts";
+import { hasEpoch, stillResponds } from "./queries.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
 export interface LinkDraft {
   readonly connection: InstanceDraft;
   readonly host: InstanceDraft | undefined;
+  isOwnerless?: boolean;
 }
 
 /** The connections that are no longer configured, but whose nodes may still run resources. */
@@ -40,9 +41,10 @@ export function linksOf({ instances }: Inventory, nodes: ReadonlyMap<string, Nod
   return links;
 }
 
-/** Its connection and its host are active, though they may have failed. */
+/** Its connection and its host are active, though they may have failed. A guest that only lacks an owner counts too. */
 export function isConnected(link: LinkDraft | undefined): boolean {
   if (link === undefined) return false;
+  if (link.isOwnerless === true) return true;
   return link.connection.facts.some(isActive) && link.host?.facts.some(isActive) !== false;
 }
 
@@ -58,7 +60,7 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
   if (connection.service.definition.kind === "bundle") node.standby = undefined;
 
   if (host === undefined) observeRemote(survey, node, connection);
-  else observeGuest(survey, node, connection, host);
+  else observeGuest(survey, node, link, host);
 
   const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
   if (isConnected(link) && !isCutOff) node.presence = "online";
@@ -91,12 +93,21 @@ function observeRemote(survey: Survey, node: NodeDraft, connection: InstanceDraf
   }
 }
 
-function observeGuest(survey: Survey, node: NodeDraft, connection: InstanceDraft, host: InstanceDraft): void {
+function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
+  const { connection } = link;
   if (!host.primitive.settings.managed) return;
 
   const isLost = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
+
+  const isExpected = hasEpoch(node) && node.state?.attributes["expected"] === "member";
+  const hasOwner = connection.facts.some((fact) => isActive(fact) && !isLost(fact.node));
+  if (isExpected && !hasOwner && !isBroken(connection) && host.facts.some(isActive) && !isDown(host)) {
+    link.isOwnerless = true;
+    return;
+  }
+
   if (isDown(host)) distrust(survey, node, { kind: "host-failed", instance: host });
   if (isDown(connection)) distrust(survey, node, { kind: "connection-lost", instance: connection });
 }

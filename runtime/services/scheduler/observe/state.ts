@@ -191,6 +191,8 @@ export interface Link {
   readonly connection: Instance;
   /** For a guest node: its machine or container. */
   readonly host?: Instance | undefined;
+  /** A guest that runs on, but whose connection has been stopped or was on a member that is lost. Another member can take it over. */
+  readonly isOwnerless?: boolean;
 }
 
 export interface Ticket {

@@ -1,7 +1,7 @@
 // Promotion scores: the node attributes by which agents say where they can be promoted.
 
 import { addScores, parseScore } from "../../../model/values/score.ts";
-import { copiesOf } from "../observe/queries.ts";
+import { copiesOf, hasEpoch } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, nodeOf, sheetFor } from "./board.ts";
 import type { Term } from "./placement.ts";
@@ -42,8 +42,12 @@ function memberScore(board: Board, instance: Instance, node: Node): number | und
   if (!usesHost && container?.primitive.implicit === "container" && container.active.length === 0) return undefined;
 
   const historyId = facts.find((fact) => fact.node === node)?.historyId ?? id;
-  const shared = instance.service.pool?.unique === true ? undefined : attributes.get(`master-${primitive.id}`);
-  const text = attributes.get(`master-${historyId}`) ?? attributes.get(`master-${id}`) ?? shared;
+  const scoreIn = (values: Node["attributes"]): string | undefined => {
+    const shared = instance.service.pool?.unique === true ? undefined : values.get(`master-${primitive.id}`);
+    return values.get(`master-${historyId}`) ?? values.get(`master-${id}`) ?? shared;
+  };
+  // An agent that names no node writes its score for the guest.
+  const text = scoreIn(attributes) ?? (usesHost && hasEpoch(node) ? scoreIn(node.attributes) : undefined);
   return text === undefined || !isCredible(instance, node) ? undefined : (parseScore(text) ?? 0);
 }
 

@@ -5,7 +5,7 @@
 
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
-import type { Node } from "../observe/state.ts";
+import type { Distrust, Node } from "../observe/state.ts";
 import type { Placement } from "../place/placement.ts";
 import { overbookings } from "./capacity.ts";
 import { dependenciesOf } from "./dependencies.ts";
@@ -27,11 +27,32 @@ export function deriveSteps(cluster: Cluster, placement: Placement): Steps {
     return { paths, nodeSteps: [...fences.values(), ...shutdowns(cluster, paths, fences)] };
   }
 
-  const unfencings = unfencingsOf(cluster, goals, fences);
-  const situation = { cluster, goals, fences, unfencings };
-  const paths = pathsIn(situation, placement);
+  return stepsWith({ cluster, goals, fences }, placement, cluster.distrusted);
+}
 
-  return { paths, nodeSteps: [...unfencings.values(), ...fences.values(), ...shutdowns(cluster, paths, fences)] };
+/** Each further round fences another guest, so the recursion ends. */
+function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, before: Cluster["distrusted"]): Steps {
+  const { cluster, goals, fences } = known;
+  const unfencings = unfencingsOf(cluster, goals, fences);
+  const paths = pathsIn({ ...known, unfencings }, placement);
+
+  const stranded = strandedGuests(known, paths);
+  if (stranded.length === 0)
+    return { paths, nodeSteps: [...unfencings.values(), ...fences.values(), ...shutdowns(cluster, paths, fences)] };
+
+  const distrusted = new Map([...before, ...stranded]);
+  return stepsWith({ cluster, goals, fences: fencesOf({ ...cluster, distrusted }, goals) }, placement, distrusted);
+}
+
+/** The ownerless guests whose resources no connection will reach: it gets no member, or would have to wait for the restart of their host. */
+function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings">, paths: readonly Path[]) {
+  return [...cluster.links].flatMap(([node, { isOwnerless, connection, host }]): [Node, Distrust][] => {
+    if (isOwnerless !== true || host === undefined || fences.has(node)) return [];
+
+    const stops = paths[host.index]?.steps.some(({ operation, blocked }) => operation === "stop" && !blocked) === true;
+    const isStranded = stops || goals(connection).node === undefined;
+    return isStranded ? [[node, { kind: "connection-lost", instance: connection }]] : [];
+  });
 }
 
 /** Each further round blocks another start, so the loop ends. */

@@ -53,6 +53,7 @@ function openSession(first: Element = cibWith()) {
       redact: (text) => text.replaceAll("value of", "******"),
       cluster: { nodes: () => [], instances: () => [], attribute: () => "shared", record: (id) => `record of ${id}` },
       emit: (event) => world.events.push(event),
+      replicaAccess: async (container) => ({ node: `in-${container}`, port: 3121, key: "00" }),
       secretValue: async (name) => `value of ${name}`,
       bundle: async () => undefined,
       replaceRecord: async () => true,
@@ -95,6 +96,15 @@ test("the configuration decides what may run on a node, and a changing attribute
   assert.ok(!allowed({ resources: [...RESOURCES, BUNDLE] }).includes("inner"));
   assert.deepEqual(allowed({ resources: [...RESOURCES, BUNDLE] }, "box-0"), ["inner"]);
   assert.deepEqual(allowed({}, "r2"), []);
+});
+
+test("a node gets the key of a replica only while the container is placed there", async () => {
+  const { session, call } = openSession();
+  const access = (id: string) => Promise.resolve(session.handlers.replica?.({ resource: id }));
+  await assert.rejects(access("db"));
+
+  call("start");
+  assert.equal((await access("db"))?.access?.node, "in-db");
 });
 
 test("a node gets only the secrets and records of the resources that may run on it", async () => {

@@ -330,16 +330,67 @@ test("attributes come from its agents and from operators, and outlast its owner"
   assert.deepEqual([transientAttribute(cib, "r1", "load"), transientAttribute(cib, "r1", "rack")], ["7", "b"]);
 });
 
-test("a guest is fenced by a restart of its machine, without a fence device", () => {
-  const connection = `<primitive id="vm" class="ocf" provider="systole" type="dummy">
+const VM = `<primitive id="vm" class="ocf" provider="systole" type="dummy">
 <meta_attributes id="m"><nvpair id="m1" name="remote-node" value="r1"/></meta_attributes></primitive>`;
-  const cluster = running({ connection, constraints: prefer("vm", "n2") });
+
+/** `web` runs on the guest r1, whose machine runs on n2. */
+function runningGuest(machine = VM): RemoteCluster {
+  const cluster = running({ connection: machine, constraints: prefer("vm", "n2") });
   cluster.onAgentCall = (_, { verb, resource }) => {
     if (resource.id === "vm" && verb === "stop") cluster.kill(4);
     if (resource.id === "vm" && verb === "start") cluster.after(3_000, () => cluster.startDaemon({ boots: true }));
     return undefined;
   };
+  return cluster;
+}
 
+test("the death of a guest's machine is noticed as soon as its link closes", () => {
+  const monitor = '<operations><op id="vm-monitor" name="monitor" interval="1h"/></operations>';
+  const cluster = runningGuest(VM.replace("</primitive>", `${monitor}$&`));
+  cluster.node(2).services.delete("vm");
+  cluster.breakLinks();
+  cluster.kill(4);
+  cluster.run(2_000);
+  assert.equal(cluster.count({ action: "start", resource: "vm" }), 2);
+});
+
+test("on-fail=restart-container restarts the machine of a guest, and the default does not", () => {
+  for (const [policy, starts] of [
+    ["restart", 1],
+    ["restart-container", 2],
+  ] as const) {
+    const cluster = runningGuest();
+    const path = [
+      { name: "configuration" },
+      { name: "resources" },
+      { name: "primitive", id: "web" },
+      { name: "operations" },
+      { name: "op", id: "web-monitor" },
+    ];
+    const edits = [{ edit: "set", path, attributes: { "on-fail": policy } }] as const;
+    cluster.input(3, { type: "change", request: { id: policy, who: "test", why: "test", edits } });
+    cluster.run(SETTLE_MS);
+
+    cluster.node(4).services.delete("web");
+    cluster.run(60_000);
+    assert.equal(cluster.count({ action: "start", resource: "vm" }), starts);
+    assert.deepEqual([cluster.where("web"), cluster.doubles], [["r1"], []]);
+  }
+});
+
+test("no fence device is asked about a guest", () => {
+  const cluster = runningGuest();
+  cluster.input(3, {
+    type: "request",
+    request: { id: "off", who: "test", request: "fence", node: "r1", action: "off" },
+  });
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.answers.get("off")?.outcome, "refused");
+  assert.equal(cluster.count({ action: "power-off" }), 0);
+});
+
+test("a guest is fenced by a restart of its machine, without a fence device", () => {
+  const cluster = runningGuest();
   cluster.silence(4);
   cluster.run(120_000);
   assert.equal(cluster.count({ action: "start", resource: "vm" }), 2);

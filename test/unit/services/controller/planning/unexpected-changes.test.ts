@@ -54,6 +54,17 @@ test("the record of an agent's parameters is a reason for a plan", () => {
   assert.equal(unexpectedChange(recorded, cib(standard, []), recorded), where);
 });
 
+test("the key of a guest is a reason for a plan, and another secret is not", () => {
+  const isReason = (secret: string) => {
+    const before = cib(standard, []);
+    return (
+      unexpectedChange(before, cib([...standard, pair("o-2", `systole-secret-${secret}`, "{}")], []), before) !==
+      undefined
+    );
+  };
+  assert.deepEqual([isReason(".remote.g1"), isReason("db")], [true, false]);
+});
+
 test("Systole's own cluster properties are no reason for a plan, others are", () => {
   const note = (value: string) => [...standard, pair("o-2", "systole-note", value)];
   const before = cib(note("a"), []);
