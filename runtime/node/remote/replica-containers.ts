@@ -2,19 +2,18 @@
 //
 // The scheduler gives a container the parameters that Pacemaker would, so that their digests agree. They are translated only here, below the start records.
 
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE } from "../../model/cib/replicas.ts";
-import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { releaseFile } from "../../plugin-host/release.ts";
 import type { RemoteConfigFile } from "../../protocol/config-schema.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { MachineSettings } from "../config/config.ts";
-import { writeRemoteKey } from "./key-file.ts";
 
 /** Paths in a container. The package's postinst finds the releases in use by their path, so that of the host is kept below `host`. */
 const INSIDE = { host: "/.systole/host", replica: "/.systole/replica", state: "/.systole/state" } as const;
+const PROGRAM_PARTS = ["dist", "node_modules", "package.json"];
 const RUN_SCRIPT = "run";
 const CONFIG_FILE = "remote.json";
 const KEY_FILE = "remote.key";
@@ -50,12 +49,12 @@ export async function containerParameters(
 
   const options = written.replace(HOSTS_ENTRY, "");
   const directory = join(config.stateDirectory, "replicas", encodeURIComponent(resource.id));
-  if (verb === "stop") rmSync(directory, { recursive: true, force: true });
+  if (verb === "stop") await rm(directory, { recursive: true, force: true });
   const access = verb === "start" && options.includes(KEY_MOUNT) ? await accessOf(resource.id) : undefined;
   if (access === undefined) return { ...parameters, run_opts: options };
 
-  const mounts = mountOptions(directory);
-  writeReplicaFiles(directory, access, config);
+  const mounts = mountOptions(await installation(), directory);
+  await writeReplicaFiles(directory, access, config);
 
   // The user's options come later, and so take precedence.
   const runsDaemon = command === PACEMAKER_DAEMON;
@@ -72,15 +71,14 @@ function programFile(): string {
 }
 
 /** Node.js, the program and its dependencies. As a dependency of a project, the program has those beside it. */
-function installation(): string[] {
+async function installation(): Promise<string[]> {
   const root = resolve(programFile(), "../..");
   const packages = /^.*?\/node_modules(?=\/)/.exec(root)?.[0];
-  const own = ["dist", "node_modules", "package.json"].map((name) => join(root, name)).filter((one) => existsSync(one));
+  const own = (await readdir(root)).filter((name) => PROGRAM_PARTS.includes(name)).map((name) => join(root, name));
   return [process.execPath, ...(packages === undefined ? own : [packages])];
 }
 
-function mountOptions(directory: string): string[] {
-  const shared = installation();
+function mountOptions(shared: readonly string[], directory: string): string[] {
   const unusable = [...shared, directory].find((path) => !PLAIN_PATH.test(path));
   if (unusable !== undefined)
     throw new Error(`${unusable} cannot be mounted in a container. Use a path without spaces and special characters.`);
@@ -93,19 +91,21 @@ function mountOptions(directory: string): string[] {
 }
 
 /** The replica judges plugins as strictly as its host. */
-function writeReplicaFiles(
+async function writeReplicaFiles(
   directory: string,
   { node, port, key }: ReplicaAccess,
   { cluster, sandbox, pluginSignatures }: ReplicaContainersDeps["config"],
-): void {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const write = (name: string, text: string | Uint8Array, mode = 0o600): string => {
-    writeFileAtomic(join(directory, name), text, { mode });
+): Promise<void> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const write = async (name: string, text: string | Uint8Array, mode = 0o600): Promise<string> => {
+    await writeFile(join(directory, name), text, { mode });
     return name;
   };
 
-  const keys = pluginSignatures.keys.map((trusted, index) =>
-    write(`signer-${index}.pem`, trusted.key.export({ type: "spki", format: "pem" })),
+  const keys = await Promise.all(
+    pluginSignatures.keys.map((trusted, index) =>
+      write(`signer-${index}.pem`, trusted.key.export({ type: "spki", format: "pem" })),
+    ),
   );
   const file: RemoteConfigFile = {
     cluster,
@@ -117,10 +117,10 @@ function writeReplicaFiles(
     sandbox: given({ requireSandbox: sandbox.requireSandbox, uid: sandbox.uid }),
     pluginSignatures: { policy: pluginSignatures.policy, keys },
   };
-  write(CONFIG_FILE, `${JSON.stringify(file, null, 2)}\n`);
-  writeRemoteKey(join(directory, KEY_FILE), Buffer.from(key, "hex"));
+  await write(CONFIG_FILE, `${JSON.stringify(file, null, 2)}\n`);
+  await write(KEY_FILE, `${key}\n`);
 
   // An image of a Node.js application may set options for its own Node.js.
   const daemon = `${INSIDE.host}${process.execPath} ${INSIDE.host}${programFile()} remote run ${join(INSIDE.replica, CONFIG_FILE)}`;
-  write(RUN_SCRIPT, `#!/bin/sh\nunset NODE_OPTIONS\nexec ${daemon}\n`, 0o700);
+  await write(RUN_SCRIPT, `#!/bin/sh\nunset NODE_OPTIONS\nexec ${daemon}\n`, 0o700);
 }
