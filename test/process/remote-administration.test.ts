@@ -1,9 +1,10 @@
-// Follows docs/remote-nodes.md on real processes: a machine joins as a remote node, gets a new key, restarts its daemon, is fenced, and is removed.
+// Follows docs/remote-nodes.md on real processes: a machine joins as a remote node, gets a new key, is lost, joins again, and is removed.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { listRemoteNodes } from "../../runtime/client/remote/nodes.ts";
 import { formatXml } from "../../runtime/compat/xml.ts";
 import { hasFields } from "../events.ts";
 import { eventually } from "../eventually.ts";
@@ -41,12 +42,14 @@ async function begin(scope: Scope) {
   await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
   await cluster.runs(one, "app");
 
-  const json = async (on: ClusterNode, command: string) => JSON.parse(await cluster.sh(on, `systole ${command} --json`));
+  const json = async (on: ClusterNode, command: string) =>
+    JSON.parse(await cluster.sh(on, `systole ${command} --json`));
   const joinWith = async (token: string, flags = "") => {
     const command = `${POWER_MARKER}=${directory} systole remote join ${token} --dir ${directory} --json ${flags}`;
     return JSON.parse((await cluster.attempt("client", command)).out);
   };
-  const events = (code: string, node = "r1") => cluster.watch.events.filter((event) => hasFields(event, { code, node }));
+  const events = (code: string, node = "r1") =>
+    cluster.watch.events.filter((event) => hasFields(event, { code, node }));
   const startDaemon = () => machine.start([process.execPath, PROGRAM, "remote", "run", configPath]);
   const key = () => readFileSync(join(directory, "remote.key"), "utf8");
   return { cluster, one, two, machine, json, joinWith, events, startDaemon, key };
@@ -55,7 +58,8 @@ async function begin(scope: Scope) {
 test("a remote node is added, gets a new key, is fenced, and is removed", async (t) => {
   const { cluster, one, two, machine, json, joinWith, events, startDaemon, key } = await begin(t);
   const fences = () => cluster.watch.events.filter(({ kind }) => kind === "fence");
-  const isOnline = async () => (await json(one, "remote list")).nodes[0].state === "online";
+  const listed = async () => (await listRemoteNodes(cluster.client(one)))[0] ?? assert.fail("r1 is not listed");
+  const cibText = async () => formatXml((await cluster.client(one).call("cib-query", {})).element);
   const port = await freePort();
   const { token } = await json(one, `remote add r1 --address ${ADDRESS}:${port}`);
   await cluster.sh(one, "systole resource update r1 --op monitor interval=10s timeout=10s");
@@ -88,6 +92,11 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
 
     assert.equal((await joinWith(token)).state, "online");
     assert.notEqual(key(), before);
+    await json(one, "key change");
+    assert.deepEqual((await cluster.client(one).call("secret-list", {})).secrets, []);
+    const backup = JSON.stringify(await cluster.client(one).call("backup", {}));
+    assert.ok(!backup.includes(key().trim()));
+
     for (const { name } of [one, two]) await cluster.sh(one, `systole resource move r1 ${name}`);
     await cluster.runs(one, "r1", (on) => on === two.name);
     assert.equal(await cluster.runs(one, "app"), "r1");
@@ -95,26 +104,48 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
     await assert.rejects(cluster.client(one).call("remote-revoke", { who: "test", node: "r1" }), { code: "needed" });
   });
 
-  await t.test("it is fenced when it hangs, and returns by itself", async () => {
+  await t.test("while it is lost, it cannot be removed; once it is fenced, its key can be revoked", async () => {
     await cluster.sh(one, "systole resource clear app && systole constraint add app prefers r1 100");
+    await cluster.sh(one, "systole resource stop power --yes");
     await machine.freeze();
+    await eventually(async () => (await listed()).state === "unclean", "r1 is unclean");
+    assert.equal(JSON.parse((await cluster.attempt(one, "systole remote remove r1 --json")).out).error.code, "needed");
+    assert.notEqual((await listed()).keyChangedEpochMs, undefined);
+
+    await cluster.sh(one, "systole resource start power");
     await cluster.runs(one, "app", (on) => on !== "r1");
     assert.deepEqual(await machine.processes(), []);
-
-    startDaemon();
-    await eventually(isOnline, "r1 is back");
-    await cluster.runs(one, "app", (on) => on === "r1");
+    assert.equal((await json(one, "remote revoke r1")).changed, true);
+    assert.equal((await listed()).keyChangedEpochMs, undefined);
   });
 
-  await t.test("its removal moves the service, fences nothing and leaves nothing", async () => {
+  await t.test("it joins again, hands its service over when its daemon stops, and returns by itself", async () => {
+    const before = fences().length;
+    startDaemon();
+    await eventually(() => machine.log().includes('"code":"started"'), "the daemon listens");
+    assert.equal((await joinWith((await json(one, "remote invite r1")).token)).state, "online");
+    await cluster.runs(one, "app", (on) => on === "r1");
+
+    machine.signal("SIGTERM");
+    assert.equal(await machine.ended(), 0);
+    await cluster.runs(one, "app", (on) => on !== "r1");
+    startDaemon();
+    await cluster.runs(one, "app", (on) => on === "r1");
+    assert.equal(fences().length, before);
+  });
+
+  await t.test("its removal, and that of a node that has never joined, fences nothing and leaves nothing", async () => {
     const before = fences().length;
     await cluster.sh(one, "systole attribute set r1 rack 7");
     await json(two, "remote remove r1");
+    await cluster.sh(one, `systole remote add r2 --address ${ADDRESS}:${await freePort()}`);
+    await cluster.sh(one, "systole resource update r2 --op start timeout=1s --meta target-role=Started");
+    await eventually(async () => (await cibText()).includes('uname="r2"'), "r2 has a state");
+    await json(one, "remote remove r2");
     await cluster.runs(one, "app", (on) => on !== "r1");
 
     assert.deepEqual((await json(one, "remote list")).nodes, []);
-    const { element } = await cluster.client(one).call("cib-query", {});
-    assert.doesNotMatch(formatXml(element), /uname="r1"|remote\.r1|invited-r1/);
+    assert.doesNotMatch(await cibText(), /uname="r\d"|remote\.r1|invited-r/);
     assert.equal(fences().length, before);
   });
 });
