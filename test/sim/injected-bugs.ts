@@ -3,7 +3,10 @@
 // that depends on a lucky seed will eventually fail.
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
+import { Random } from "../../runtime/sim/random.ts";
 import { type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutFaults, withoutProbes, workingDevice } from "./dials.ts";
+import type { RemoteDials } from "./remote/dials.ts";
+import { withLeanMembers } from "./remote/lean.ts";
 import type { Setup } from "./setups.ts";
 
 /** A bug, and the scenario that exposes it. */
@@ -29,6 +32,8 @@ const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
 const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
 const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
 const records = { ...all, nodes: 3, minutes: 1 } as const;
+const remote = { ...all, ...twoNode, minutes: 1, remote: true } as const;
+const ONE_REMOTE = { nodes: 1, hasGuest: false, silenceSeconds: 10, reconnectSeconds: 0, allowsMigration: true };
 const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
 /** No faults and no operations, except those that a scenario adds. */
 const quiet = (dials: Dials): Dials => ({
@@ -206,6 +211,19 @@ function frequent(operations: Partial<Dials["operationWeights"]>, faults: Partia
     operationWeights: { ...NO_OPERATIONS, ...operations },
     faultIntervalMs: 2_000,
     faultWeights: { ...NO_FAULTS, ...faults },
+  });
+}
+
+/** One remote node with only these faults, every second or two. Its connection and services move as often. A lost owner lives on until its slow fence. */
+function frequentOnRemote(faultWeights: RemoteDials["faultWeights"]) {
+  return ({ remotes, ...dials }: Dials): Dials => ({
+    ...withLeanMembers(quiet(dials), new Random("lean")),
+    restartMs: 100,
+    powerOnMs: 1_000,
+    devices: { ...workingDevice(dials.devices), durationMs: 3_000 },
+    ...(remotes && {
+      remotes: { ...remotes, ...ONE_REMOTE, faultWeights, faultIntervalMs: 1_000, changeIntervalMs: 1_500 },
+    }),
   });
 }
 
@@ -416,6 +434,19 @@ export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
     turn: frequent({ rename: 1 }),
     checker: "active-twice",
     text: "a renamed service starts while it is still being stopped under its old id",
+  },
+  "old-epoch-obeyed": {
+    ...remote,
+    nodes: 3,
+    setup: {},
+    checker: "former-owner-obeyed",
+    turn: frequentOnRemote({ "owner-lost": 1 }),
+    text: "the daemon of a remote node accepts a former owner again",
+  },
+  "repeated-call-runs-again": {
+    ...remote,
+    turn: frequentOnRemote({ "link-reset": 1, "remote-resource-dies": 0.3 }),
+    text: "the daemon of a remote node runs a call again that its owner repeats after a broken link",
   },
   "kept-services-not-probed": {
     ...all,

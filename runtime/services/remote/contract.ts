@@ -3,6 +3,7 @@
 // A link is an authenticated, ordered byte stream that may break at any time. docs/internals/remote-nodes.md has the design.
 
 import type { EventCoding } from "../../kernel/event-codes.ts";
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
@@ -107,7 +108,7 @@ export interface Ownership {
   readonly owner: string;
 }
 
-export interface DaemonConfig {
+export interface DaemonConfig extends BugInjection {
   readonly name: string;
   readonly incarnation: Incarnation;
   readonly boot?: string | undefined;

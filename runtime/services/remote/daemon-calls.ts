@@ -1,10 +1,11 @@
 // The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the next owner replays its operation.
 
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
-export interface DaemonCallsDeps {
+export interface DaemonCallsDeps extends BugInjection {
   perform(effect: PluginCall<"resource-agent"> | PluginAbort<"resource-agent">): void;
   /** Drops the message unless an owner is attached. */
   send(message: DaemonMessage): void;
@@ -12,7 +13,7 @@ export interface DaemonCallsDeps {
 }
 
 /** The verbs that can make a service run, or run as the primary. */
-const ACTIVATIONS: ReadonlySet<AgentCall["verb"]> = new Set(["start", "promote", "migrateFrom"]);
+export const ACTIVATIONS: ReadonlySet<AgentCall["verb"]> = new Set(["start", "promote", "migrateFrom"]);
 
 interface Call {
   /** With the daemon's own id, because those of two owners may be equal. */
@@ -65,7 +66,8 @@ export class DaemonCalls {
   }
 
   begin({ call: requested, operation, needsLease }: Extract<OwnerMessage, { type: "call" }>): void {
-    if (this.repeatOutcome(requested) || this.#find(requested.id) !== undefined) return;
+    const isKnown = this.repeatOutcome(requested) || this.#find(requested.id) !== undefined;
+    if (isKnown && !isBugInjected(this.#deps, "repeated-call-runs-again")) return;
 
     const earlier = this.#unsettled.get(requested.resource.id);
     if (earlier !== undefined && isReplayOf(earlier, requested, operation)) {
