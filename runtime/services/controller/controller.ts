@@ -235,6 +235,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       report: (event) => this.#report(event),
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#incarnationOf(id)),
+      isFencingRemote: (name) => this.#fences.isFencingRemote(name),
       send: (to, order) => sendOrder(to, order, context),
       featureLevelOf: (id) => quorumState.view.members.find((member) => member.id === id)?.featureLevel ?? 0,
       replan: (reason) => this.#planning.atOnce(reason),

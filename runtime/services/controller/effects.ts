@@ -84,6 +84,7 @@ export interface ControllerContext {
   reportOperation(event: Omit<ClusterEvent, "epochMs" | "kind">): void;
   /** Undefined unless the node is a member that may run resources, or a connected remote node: then it is the epoch of its owner. */
   incarnationOf(id: NodeKey): Incarnation | undefined;
+  isFencingRemote(name: string): boolean;
   /** To the node's executor. That of a remote node runs on its owner. */
   send(to: NodeKey, order: ExecutorOrder): void;
   /** 0 unless the node is a member. */

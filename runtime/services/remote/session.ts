@@ -12,6 +12,7 @@ import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/e
 import { endsRecurring, isPending } from "../executor/history.ts";
 import type { ExecutorOrder, Operation } from "../operation.ts";
 import type { Attached, DaemonMessage, LinkInput, OwnerMessage, RemoteEndpoint } from "./contract.ts";
+import { ACTIVATIONS } from "./daemon-calls.ts";
 import type { ConnectionsConfig, ConnectionsEffect } from "./effects.ts";
 import { Link, type LinkDeps } from "./link.ts";
 import { INHERITED_CALL_IDS, type RemoteReport, type Session } from "./messages.ts";
@@ -36,6 +37,8 @@ interface OpenCall {
   /** What to send after a reconnection. */
   message: Extract<OwnerMessage, { type: "call" | "abort" }>;
   isSent: boolean;
+  /** It waits for a primary view. */
+  isHeld?: boolean;
 }
 
 export class RemoteSession {
@@ -52,6 +55,8 @@ export class RemoteSession {
   /** The operations that the daemon remembers, by the id of their result. */
   readonly #unsettled = new Map<number, Operation>();
   #daemon: Attached | undefined;
+  /** Of the member that has taken over in a migration. That one reports it, so that the node never seems disconnected. */
+  #successorEpoch: number | undefined;
   #isRestarting = false;
   #loss: string | undefined;
   /** What has ended the session, until the coordinator releases it. */
@@ -131,8 +136,16 @@ export class RemoteSession {
     this.#step(order);
   }
 
-  /** Tells the coordinator all that it may have missed. */
+  /** For a new view. The report of a successor may have been lost with it. */
   report(): void {
+    const laterEpoch = this.#successorEpoch;
+    this.isHandingOver = false;
+    if (laterEpoch !== undefined) this.#end = { type: "remote-superseded", ...this.#session, laterEpoch };
+    this.#report();
+  }
+
+  /** Tells the coordinator all that it may have missed. */
+  #report(): void {
     if (this.#end !== undefined) this.#deps.emit({ type: "report", report: this.#end });
     if (this.#daemon === undefined || this.#end !== undefined) return;
 
@@ -186,7 +199,7 @@ export class RemoteSession {
         break;
       }
       case "ping":
-        for (const open of this.#calls.values()) if (!open.isSent) this.#sendCall(open);
+        for (const open of this.#calls.values()) if (!open.isSent || open.isHeld) this.#sendCall(open);
         break;
     }
   }
@@ -217,7 +230,7 @@ export class RemoteSession {
       this.#step({ type: "recheck", resource, afterMs: 0, isEvent: true });
 
     if (before === undefined) this.#replay(daemon.unsettled);
-    if (before === undefined || isRestarted || wasLost) this.report();
+    if (before === undefined || isRestarted || wasLost) this.#report();
     if (before === undefined) this.#deps.onConnected(undefined);
   }
 
@@ -236,6 +249,7 @@ export class RemoteSession {
     if (this.isHandingOver) {
       this.#link.close();
       this.#daemon = undefined;
+      this.#successorEpoch = laterEpoch;
       return;
     }
 
@@ -256,7 +270,7 @@ export class RemoteSession {
   #endWith(report: RemoteReport): void {
     this.#link.close();
     this.#end = report;
-    this.report();
+    this.#report();
   }
 
   get #lostAtMs(): number | undefined {
@@ -309,13 +323,17 @@ export class RemoteSession {
     const running = call.verb === "monitor" ? undefined : this.#executor.operationOf(call.id);
     const operation = running !== undefined && endsRecurring(running) ? running : undefined;
     const message = { type: "call", call, ...given({ operation }) } as const;
-    const open = { message, isSent: false };
+    const open: OpenCall = { message, isSent: false };
     this.#calls.set(call.id, open);
     this.#sendCall(open);
   }
 
   #sendCall(open: OpenCall): void {
     const { message } = open;
+    // The daemon may never have got it, and would begin it now.
+    open.isHeld = message.type === "call" && ACTIVATIONS.has(message.call.verb) && this.#primarySinceMs === undefined;
+    if (open.isHeld) return;
+
     const needsLease = message.type === "call" && promiseOfNode(this.#deps.cib(), this.#session.remote) !== undefined;
     open.isSent = this.#link.send(needsLease ? { ...message, needsLease } : message);
   }

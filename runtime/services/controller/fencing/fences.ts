@@ -34,6 +34,8 @@ export class Fences {
   readonly #off = new Map<NodeId, Incarnation>();
   /** The target incarnation of each pending fence, by node name. */
   readonly #targets = new Map<string, Incarnation>();
+  /** The targets of pending fences that are no members. */
+  readonly #remoteTargets = new Set<string>();
   /** Attributes to set when a node is unfenced, by node name. */
   readonly #unfenceAttributes = new Map<string, Readonly<Record<string, string>>>();
   /** Fences whose cut-off mark is not written yet. */
@@ -60,7 +62,12 @@ export class Fences {
       if (this.#targets.has(effect.target)) continue;
       const node = nodeNamed(this.#config, effect.target);
       if (node !== undefined) this.#targets.set(effect.target, lastIncarnationOf(node.id));
+      else if (effect.action !== "on") this.#remoteTargets.add(effect.target);
     }
+  }
+
+  isFencingRemote(name: string): boolean {
+    return this.#remoteTargets.has(name);
   }
 
   /** Cancels fences whose target incarnation has certainly ended and been replaced by a member. */
@@ -79,6 +86,7 @@ export class Fences {
   /** The target returned in time, and was not fenced. */
   dropped(target: string): void {
     this.#targets.delete(target);
+    this.#remoteTargets.delete(target);
     const reason = `${target} has rejoined, so it was not fenced. Repeat the request to fence it anyway.`;
     this.#respondToWaiting(target, { outcome: "refused", code: "node-is-up", reason });
   }
@@ -95,6 +103,7 @@ export class Fences {
     const node = nodeNamed(this.#config, record.target);
     const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target) ?? 0);
     this.#targets.delete(record.target);
+    this.#remoteTargets.delete(record.target);
     if (ok && node !== undefined && record.action !== "on") {
       this.#incarnations.close(node.id, incarnation);
       this.#off.set(node.id, Math.max(incarnation, this.#off.get(node.id) ?? 0));
@@ -201,6 +210,7 @@ export class Fences {
   /** On stepping down: the next coordinator does not know these requests. */
   giveUpRequests(): void {
     this.#witnessed.clear();
+    this.#remoteTargets.clear();
     this.#unmarked.clear();
     for (const { requestId, from } of this.#waiting.splice(0)) {
       const reason =

@@ -64,6 +64,7 @@ export function recordReport(report: RemoteReport, from: NodeId, context: Contro
       break;
     case "remote-lost":
       if (isOwner) recordUnmonitoredLoss(report, from, context);
+      else release(report, from, context);
       break;
     case "remote-rebooted":
       if (isOwner) recordReboot(remote, context);

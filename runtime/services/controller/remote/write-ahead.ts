@@ -22,6 +22,9 @@ export function canSend(operation: Operation, { id }: ExecutorNode, context: Con
   const isRemote = typeof id === "string";
   if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
 
+  // The fence's result would be taken to cover what is started over the new connection.
+  if (operation.action === "start" && context.isFencingRemote(operation.resource.id)) return false;
+
   // That commit may erase the node's attributes, which must not include those of this operation.
   return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);
 }

@@ -61,6 +61,8 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   if (isClean && cluster.instances.every(({ active }) => active.every((fact) => fact.node !== node))) return false;
   if (node.state === undefined && startupFencing) return true;
   if (connection.frozen !== undefined) return false;
+  // Nothing is to be stopped or recovered there.
+  if (node.maintenance && connection.active.length === 0) return false;
   if (connection.active.some((fact) => fact.failed !== undefined)) return true;
 
   // A connection that works is stopped last.

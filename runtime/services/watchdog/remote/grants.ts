@@ -9,6 +9,7 @@ import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../kernel/
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
 import { type WatchdogUse, watchdogUse } from "../../../model/watchdog.ts";
+import { nodeState } from "../../attributes/edits.ts";
 import { isDown } from "../../controller/status/node-states.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
@@ -42,8 +43,14 @@ export interface GrantsSituation {
   readonly stranded: readonly string[];
 }
 
-interface Withholding {
+/** A member's wait for the watchdog of a node. */
+interface Waiter {
+  readonly member: NodeId;
+  readonly viewNumber: number;
   readonly untilMs: number;
+}
+
+interface Withholding extends Waiter {
   readonly isFenced: (cib: Element) => boolean;
 }
 
@@ -89,7 +96,8 @@ export class LeaseGrants {
     const use = watchdogUse(situation.cib, situation.moment);
     this.#use = use?.objection === undefined ? use : undefined;
 
-    for (const [node, { isFenced }] of this.#withheld) if (isFenced(situation.cib)) this.#withheld.delete(node);
+    for (const [node, withholding] of this.#withheld)
+      if (withholding.isFenced(situation.cib) || isOutdated(withholding, situation)) this.#withheld.delete(node);
     this.#chooseLinks();
   }
 
@@ -98,10 +106,10 @@ export class LeaseGrants {
     if (node !== undefined) this.#asking.add(node);
   }
 
-  /** Grants nothing until the node is recorded as fenced, or the fence has timed out. */
-  withhold(node: string, untilMs: number): void {
+  /** Grants nothing until the node is recorded as fenced, or the wait has timed out or ended with its view. */
+  withhold(node: string, waiter: Waiter): void {
     if (this.#links.requestOf(node) !== undefined) this.#links.send(node, { type: "watchdog-reset" });
-    this.#withheld.set(node, { untilMs, isFenced: watchFence(this.#situation.cib, node) });
+    this.#withheld.set(node, { ...waiter, isFenced: watchFence(this.#situation.cib, node) });
     this.#chooseLinks();
   }
 
@@ -222,6 +230,14 @@ export class LeaseGrants {
       this.#emit({ type: "event", event: { ...subject, code: "watchdog-usable", text: usable, severity: "info" } });
     }
   }
+}
+
+/** A member that is still waiting starts over in a new view, and asks again. One that is merely missing may not know of that view. */
+function isOutdated({ member, viewNumber }: Waiter, { cib, standing }: GrantsSituation): boolean {
+  if (standing?.established !== true || !standing.primary || standing.view.id.number <= viewNumber) return false;
+
+  const state = nodeState(cib, `${member}`);
+  return standing.view.members.some(({ id }) => id === member) || (state !== undefined && isDown(state));
 }
 
 function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {

@@ -85,7 +85,7 @@ export class RemoteWatchdogs {
     }
 
     const { remote, forMs, callId, viewNumber } = message;
-    this.#grants.withhold(remote, nowMs + forMs);
+    this.#grants.withhold(remote, { member: from, viewNumber, untilMs: nowMs + forMs });
     this.#effects.push({ type: "send", to: from, message: { type: "lease-withheld", callId, viewNumber } });
   }
 
