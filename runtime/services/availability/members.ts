@@ -18,6 +18,7 @@ const LOSS_CAUSES: ReadonlySet<string> = new Set([
   "unreachable",
   "restarted",
   "never-seen",
+  "remote-lost",
   "confirmed",
 ]);
 

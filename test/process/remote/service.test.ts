@@ -1,154 +1,203 @@
-// A real remote node runs a plugin of the lock and an OCF agent, outlives its owner and its own restart, and is fenced when it is lost.
+// Follows docs/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of its failures. All steps share one cluster.
 
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { connect } from "../../../runtime/client/mod.ts";
+import { preflightOf } from "../../../runtime/model/records/preflight.ts";
+import { momentNow } from "../../../runtime/os/time-zone.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
-import { ownerOf } from "../../../runtime/services/remote/node-state.ts";
+import { readSnapshot } from "../../../runtime/web/snapshot.ts";
 import { eventually } from "../../eventually.ts";
-import { Cluster, type ClusterNode, configuration, pairs } from "../../lab/cluster.ts";
-import { RemoteNodes } from "../../lab/remote-nodes.ts";
+import { keeper, Rig } from "./rig.ts";
 
-const TOOLS = new URL("../../../dist/cluster-tools", import.meta.url).pathname;
+type Step = (rig: Rig) => Promise<void>;
 
-const keeper = (version: string) => `import { defineResourceAgent, Type } from "systole/sdk";
-export default defineResourceAgent({
-  name: "keeper",
-  summary: "A process that needs a password",
-  parameters: Type.Object({ password: Type.String(), file: Type.String() }),
-  permissions: { daemon: ["sh"], write: ["{file}"], record: true, cluster: true },
-  monitor: async ({ daemon }) => ((await daemon.adopt()).identity === undefined ? "stopped" : "running"),
-  async start({ daemon, fs, node, params, record, cluster }) {
-    await record.replace(await record.get(), node);
-    await daemon.start("sh", ["-c", "echo serving on $SYSTOLE_NODE; exec sleep infinity"]);
-    const seen = { password: params.password, record: await record.get(), nodes: (await cluster.nodes()).length };
-    await fs.writeText(params.file, JSON.stringify(seen));
+const SERVICES: Readonly<Record<string, Step>> = {
+  async "a plugin has its secret, its record, and the nodes on which it may run"(rig) {
+    const seen = (resource: string): unknown => JSON.parse(rig.read(`${resource}-file`));
+    assert.deepEqual(seen("app"), { password: "kiwi-lime", record: "r1", nodes: "n1,n2,n3,r1" });
+    assert.deepEqual(seen("vault"), { password: "plum-fig", record: "n1", nodes: "n1,n2,n3" });
+    assert.match(await rig.systole("resource logs app"), /serving on r1/);
   },
-  stop: ({ daemon }) => daemon.stop(),
-  actions: {
-    identify: { summary: "Names the process", run: async ({ daemon }) => "${version} pid " + (await daemon.adopt()).identity?.pid },
-  },
-});
-`;
 
-const MARKER = `#!/bin/sh
-state="$OCF_RESKEY_directory/marker.$SYSTOLE_NODE"
-case $1 in
-  meta-data) echo '<resource-agent name="marker"><parameters><parameter name="directory"/></parameters><actions/></resource-agent>' ;;
-  start) attrd_updater -n marked -U "by-$(crm_node -n)" && crm_attribute -l forever -n kept -v yes && touch "$state" ;;
-  stop) attrd_updater -n marked -D && rm -f "$state" ;;
-  monitor) [ -e "$state" ] || exit 7 ;;
-  *) exit 3 ;;
-esac
-`;
+  async "its tools write its own attributes, and nothing else"(rig) {
+    const tools = (script: string) => rig.tools(rig.r1, script);
+    const cib = await rig.cib();
+    assert.deepEqual(
+      ["marked", "master-mark"].map((name) => transientAttribute(cib, "r1", name)),
+      ["yes", "100"],
+    );
+    assert.equal((await tools("crm_attribute -l forever -n kept -G -q; crm_resource -r app -W -Q")).out, "yes\nr1\n");
 
-test("a remote node runs services, keeps them while its owner and its daemon change, and is fenced when lost", async (t) => {
-  const cluster = await Cluster.create(t, { config: { agentFolders: ["../agents"], detectionTimeoutMs: 3_000 } });
-  const remotes = await RemoteNodes.create(cluster, { config: { agentFolders: ["../agents"] } });
-  const { directory } = cluster;
-  const [n1, n2, r1 = assert.fail()] = [cluster.node("n1"), cluster.node("n2"), ...remotes.nodes];
-  const systole = (words: string) => cluster.sh(n1, `cd ${directory}; systole ${words}`);
-  const cib = async () => (await cluster.client(n1).call("cib-query", {})).element;
-  const identify = () => systole("resource action app identify --yes");
-  const tool = (script: string) =>
-    cluster.attempt(n1, `PATH=${TOOLS}:$PATH SYSTOLE_SOCKET=${r1.socketPath}; ${script}`);
+    const foreign = [
+      "attrd_updater -N n1 -n marked -U x",
+      "crm_master -r mark -N n1 -l reboot -v 1000",
+      "crm_attribute -N n1 -l forever -n kept -v x",
+      "crm_attribute -n stonith-enabled -v false",
+      "crm_attribute -N r1 -l forever -n maintenance -v true",
+    ];
+    for (const script of foreign) assert.equal((await tools(script)).code, 4, script);
 
-  mkdirSync(join(directory, "agents/lab"), { recursive: true });
-  writeFileSync(join(directory, "agents/lab/marker"), MARKER, { mode: 0o755 });
-  writeFileSync(join(directory, "keeper.ts"), keeper("first"));
-  await cluster.startAll();
-  await setUp(cluster, remotes, n1);
-  await cluster.runs(n1, "app", (on) => on === "r1");
-  await cluster.runs(n1, "mark", (on) => on === "r1");
-
-  await t.test("the plugin has its secret, its record and the cluster's nodes", async () => {
-    const seen = JSON.parse(readFileSync(join(directory, "seen"), "utf8"));
-    assert.deepEqual(seen, { password: "kiwi-lime", record: "r1", nodes: 4 });
-    assert.match(await systole("resource logs app"), /serving on r1/);
-  });
-
-  await t.test("its tools write its own attributes, and nothing else", async () => {
-    assert.equal(transientAttribute(await cib(), "r1", "marked"), "by-r1");
-    assert.equal((await tool("crm_attribute -l forever -n kept -G -q; crm_resource -r app -W -Q")).out, "yes\nr1\n");
-    for (const foreign of ["attrd_updater -N n1 -n marked -U x", "crm_attribute -n stonith-enabled -v false"])
-      assert.equal((await tool(foreign)).code, 4, foreign);
-
-    const { out } = await tool("cibadmin -Q; crm_mon -1");
+    const { out } = await tools("cibadmin -Q; crm_mon -1");
     assert.match(out, /id="vault"/);
     assert.doesNotMatch(out, /kiwi|plum|vault-file|SYSTOLE_POWER_DOMAIN|systole-(record|secret|remote|plugin)-/);
-    assert.match((await cluster.attempt(n1, `systole status --socket ${r1.socketPath}`)).err, /remote node r1/);
-  });
+  },
 
-  const [pid = ""] = /pid \d+/.exec(await identify()) ?? assert.fail();
+  async "it runs preflight checks, with their secrets"(rig) {
+    const stateOf = async (resource: string) => preflightOf(await rig.cib(), resource, "r1", momentNow()).state;
+    await eventually(async () => (await stateOf("spare")) === "not-ready", "r1 has checked spare");
+    assert.deepEqual([await stateOf("app"), await stateOf("vault")], ["ready", "unknown"]);
 
-  await t.test("a plugin update reaches it", async () => {
-    writeFileSync(join(directory, "keeper.ts"), keeper("second"));
-    await systole("plugin update ./keeper.ts --yes");
-    await eventually(async () => (await identify()).includes(`second ${pid}`), "the new version answers");
-  });
+    assert.match(await rig.systole("resource move spare r1 --plan 2>&1"), /spare would fail to start on r1/);
+    await rig.cluster.until("the readiness has the fault", () =>
+      rig.cluster.status(rig.n1)?.readiness?.faults.find(({ code, node }) => code === "preflight" && node === "r1"),
+    );
+  },
 
-  await t.test("the service outlives a new key, a restart of the daemon and the death of the owner", async () => {
+  async "the commands and the console show it"(rig) {
+    assert.match(await rig.systole("status"), /r1 +online, remote, connected to n2 +2 running/);
+    assert.match((await rig.tools(rig.n1, "crm_mon -1")).out, /RemoteOnline: \[ r1 \][\s\S]*Promoted: \[ r1 \]/);
+    assert.match(await rig.systole("config export"), /"r1",\s+"ocf:pacemaker:remote"/);
+    assert.match(await rig.systole("standby r1 --plan"), /Move +app +\( +r1 -> n1 \)/);
+    assert.match(await rig.systole("explain --live --resource app"), /^app runs on r1 because/);
+
+    const { status } = await readSnapshot(await connect({ connection: rig.cluster.client(rig.n1) }));
+    assert.equal(status.nodes.find(({ name }) => name === "r1")?.connection?.owner, "n2");
+  },
+
+  async "a plugin update reaches it"(rig) {
+    const before = await rig.identify();
+    writeFileSync(rig.path("keeper.ts"), keeper("second"));
+    await rig.systole("plugin update ./keeper.ts --yes");
+    await eventually(async () => (await rig.identify()) === before.replace("first", "second"), "the new version");
+  },
+};
+
+/** After each, the services run on r1 as before, without any action. */
+const HARMLESS: Readonly<Record<string, Step>> = {
+  async "a move of the connection"(rig) {
+    await rig.systole("resource move r1 n3 --wait");
+    await rig.ownedBy("n3");
+    await rig.systole("resource clear r1 --wait");
+    await rig.ownedBy("n2");
+  },
+
+  async "a cleanup"(rig) {
+    await rig.systole("resource cleanup");
+  },
+
+  async "the death of the owner"(rig) {
+    await rig.cluster.powerOff(rig.cluster.node("n2"));
+    await rig.ownedBy("n3");
+  },
+
+  async "a restart of all members"(rig) {
+    for (const member of rig.cluster.nodes) await rig.cluster.freeze(member);
+    for (const member of rig.cluster.nodes) await rig.cluster.powerOff(member);
+    await rig.cluster.startAll();
+    await rig.ownedBy("n2");
+  },
+
+  async "a new key, which breaks the link, and a restart of the daemon"({ remotes, r1, n1 }) {
     await remotes.join(r1, n1);
     remotes.machine(r1).signal("SIGUSR2");
     assert.equal(await remotes.machine(r1).ended(), 0);
     await remotes.start(r1);
+  },
 
-    assert.equal(ownerOf(await cib(), "r1")?.member, n2.id);
-    await cluster.powerOff(n2);
-    await eventually(async () => ![undefined, n2.id].includes(ownerOf(await cib(), "r1")?.member), "another owner");
-    await cluster.runs(n1, "app", (on) => on === "r1");
+  async "a stop of the daemon in maintenance"(rig) {
+    await rig.systole("maintenance on --node r1 --wait");
+    rig.remotes.machine(rig.r1).signal("SIGTERM");
+    assert.equal(await rig.remotes.machine(rig.r1).ended(), 0);
+    await rig.cluster.until("r1 is offline, and has left its services", () => rig.node?.leftRunning);
 
-    assert.ok((await identify()).includes(pid));
-    assert.deepEqual(
-      cluster.watch.events.filter(({ code, node }) => code === "fenced" && node === "r1"),
-      [],
-    );
-  });
+    await rig.remotes.start(rig.r1);
+    await rig.ownedBy("n2");
+    await rig.systole("maintenance off --node r1 --wait");
+  },
+};
 
-  await t.test("a frozen node is fenced before its service starts elsewhere", async () => {
+/** Each ends with the services back on r1. */
+const MOVES: Readonly<Record<string, Step>> = {
+  async "a failed service is recovered there"(rig) {
+    const before = await rig.identify();
+    const since = rig.cluster.watch.events.length;
+    process.kill(Number(before.split(" ").at(-1)), "SIGKILL");
+    await rig.cluster.event("app starts again", since, { code: "start-done", resource: "app", node: "r1" });
+    assert.notEqual(await rig.identify(), before);
+  },
+
+  async "standby and a stop of the connection move its services away"(rig) {
+    await rig.systole("standby r1 --wait");
+    await rig.servesOn("n1");
+    await rig.systole("online r1 --wait");
+    await rig.servesOn("r1");
+
+    await rig.systole("resource stop r1 --wait");
+    await rig.servesOn("n1");
+    assert.equal(rig.node?.connection?.state, "disabled");
+    await rig.systole("resource start r1 --wait");
+  },
+
+  async "so does a stop of the daemon, and the node returns by itself"(rig) {
+    rig.remotes.machine(rig.r1).signal("SIGTERM");
+    assert.equal(await rig.remotes.machine(rig.r1).ended(), 0);
+    await rig.servesOn("n1");
+    assert.deepEqual(rig.fences, []);
+    await rig.remotes.start(rig.r1);
+  },
+
+  async "a frozen node is fenced before its services recover, and returns after reconnect_interval"(rig) {
+    const { cluster, remotes, r1 } = rig;
+    await rig.systole("resource update r1 --param reconnect_interval=15s --wait");
     const since = cluster.watch.events.length;
     await remotes.machine(r1).freeze();
+
+    const lost = await cluster.event("r1 is lost", since, { code: "remote-lost", node: "r1" });
     const started = await cluster.event("app starts elsewhere", since, { code: "start", resource: "app" });
     assert.deepEqual(await remotes.machine(r1).processes(), []);
-
     const fenced = await cluster.event("r1 is fenced", since, { code: "fenced", node: "r1" });
     assert.ok(fenced.epochMs <= started.epochMs);
-    await cluster.runs(n1, "app", (on) => on !== "r1");
-  });
-});
+    await rig.servesOn("n1");
+    assert.equal(rig.node?.connection?.state, "fenced");
 
-/** `app` and `mark` prefer r1, and `vault` is banned from it. n2 owns r1. */
-async function setUp(cluster: Cluster, remotes: RemoteNodes, member: ClusterNode): Promise<void> {
-  const { directory } = cluster;
-  const primitive = (id: string, agent: string, parameters: Record<string, string>) =>
-    `<primitive id="${id}" class="ocf" ${agent}><instance_attributes id="${id}-p">${pairs(id, parameters)}</instance_attributes>
-<operations><op id="${id}-m" name="monitor" interval="1s" timeout="60s"/></operations></primitive>`;
-  const location = (id: string, node: string, score: string) =>
-    `<rsc_location id="${id}-at" rsc="${id}" node="${node}" score="${score}"/>`;
+    await remotes.start(r1);
+    const connected = await cluster.event("r1 is back", since, { code: "remote-connected", node: "r1" });
+    assert.ok(connected.epochMs >= lost.epochMs + 14_000);
+    assert.match(await rig.systole("incident"), /recovered .* r1 was lost/);
+    assert.equal(rig.fences.length, 1);
+  },
+};
 
-  const plugin = 'provider="systole" type="keeper"';
-  const resources = [
-    remotes.connections({ timeout: "12s" }),
-    primitive("app", plugin, { password: "secret:cluster:app", file: join(directory, "seen") }),
-    primitive("vault", plugin, { password: "secret:cluster:vault", file: join(directory, "vault-file") }),
-    primitive("mark", 'provider="lab" type="marker"', { directory }),
-  ].join("");
-  const constraints = [
-    location("r1", "n2", "100"),
-    location("app", "r1", "100"),
-    location("mark", "r1", "100"),
-    location("vault", "r1", "-INFINITY"),
-  ].join("");
+const undisturbed =
+  (step: Step): Step =>
+  async (rig) => {
+    const observe = async () => [await rig.identify(), rig.journal.filter((line) => line.endsWith(" r1")), rig.fences];
+    const before = await observe();
+    await step(rig);
+    await rig.servesOn("r1");
+    assert.deepEqual(await observe(), before);
+  };
 
-  const options = { "stonith-action": "off" };
-  writeFileSync(join(directory, "cib.xml"), configuration(cluster, { resources, constraints, options }));
-  const commands = [
-    "systole plugin add ./keeper.ts --yes",
-    "echo kiwi-lime | systole secret set app",
-    "echo plum-fig | systole secret set vault",
-    "systole cib apply cib.xml",
+test("a remote node", async (t) => {
+  const rig = await Rig.start(t);
+  const steps = [
+    ...Object.entries(SERVICES),
+    ...Object.entries(HARMLESS).map(
+      ([name, step]) => [`no service is disturbed by ${name}`, undisturbed(step)] as const,
+    ),
+    ...Object.entries(MOVES),
   ];
-  await cluster.sh(member, `cd ${directory}; ${commands.join("; ")}`);
-  await remotes.joinAll(member);
-}
+
+  for (const [name, step] of steps) {
+    let hasPassed = false;
+    await t.test(name, async () => {
+      await step(rig);
+      await rig.servesOn("r1");
+      hasPassed = true;
+    });
+    // Each further step would wait for its timeout.
+    assert.ok(hasPassed, "The remaining steps have not run.");
+  }
+});
