@@ -166,6 +166,13 @@ export class Fences {
     const { node: target, action, who } = request;
     if (this.#refuseUnknown(from, requestId, target, context)) return;
     const node = nodeNamed(this.#config, target);
+    const { host, bundle = host } = remoteNodes(context.writer.working).get(target) ?? {};
+    if (host !== undefined) {
+      // A device that does not know the guest may read it as off.
+      const reason = `Nothing was fenced: ${target} runs in ${host}, which no fence device controls. Run "systole resource stop ${bundle}", or fence the node that runs it.`;
+      this.#respond(from, requestId, { outcome: "refused", code: "fence-failed", reason });
+      return;
+    }
     const twin = node && caseTwinOf(this.#config.nodes, node);
     if (twin !== undefined && configuredNode(context.writer.lastCommitted, `${node?.id}`) === undefined) {
       const reason = `Fence devices cannot tell ${target} from ${twin.name}, so nothing was fenced. Run "systole member remove ${target}".`;

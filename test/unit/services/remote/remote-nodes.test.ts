@@ -378,6 +378,17 @@ test("on-fail=restart-container restarts the machine of a guest, and the default
   }
 });
 
+test("no fence device is asked about a guest", () => {
+  const cluster = runningGuest();
+  cluster.input(3, {
+    type: "request",
+    request: { id: "off", who: "test", request: "fence", node: "r1", action: "off" },
+  });
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.answers.get("off")?.outcome, "refused");
+  assert.equal(cluster.count({ action: "power-off" }), 0);
+});
+
 test("a guest is fenced by a restart of its machine, without a fence device", () => {
   const cluster = runningGuest();
   cluster.silence(4);
