@@ -2,9 +2,11 @@
 
 import { carriedState } from "../../../client/cib/carried-state.ts";
 import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
+import { aclEntries } from "../../../model/acl/tag-role.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
+import { commandLine } from "../../../model/command-line.ts";
 import { KINDS } from "../../../model/plugin-kinds.ts";
 import { RECORD_PREFIX } from "../../../model/records/safety-state.ts";
 import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
@@ -70,6 +72,16 @@ function checkPlugins(draft: Draft): void {
   }
 }
 
+function checkTagRoles(draft: Draft): void {
+  for (const { name, tags } of aclEntries(draft.cib)) {
+    for (const tag of tags) {
+      const revoke = commandLine("acl", "revoke", name, tag);
+      const text = `Pacemaker would let ${name} read the whole configuration with the role for the tag ${tag}. Run "${revoke}".`;
+      draft.report(blocking("acl-tag-role", text));
+    }
+  }
+}
+
 function checkNodes(draft: Draft, before: Element): void {
   const [now, then] = [draft.cib, before].map((cib) =>
     clusterNodes(cib)
@@ -92,6 +104,7 @@ export function convertBack(cib: Element, survey: Survey, epochMs = Date.now()):
   const secrets = convertSecretsBack(draft);
   checkPlugins(draft);
   checkNodes(draft, before);
+  checkTagRoles(draft);
   draft.setProperty("maintenance-mode", "true");
 
   const agents = configuredPrimitives(draft.cib).flatMap(({ config }) => KINDS["resource-agent"].usedBy(config) ?? []);
