@@ -32,7 +32,7 @@ export class Machines {
     const scenario = { names: NAMES, initialCib: cibOf(parts), resources, topLevelIds: {}, cloned: new Set<string>() };
     const parameters = { web: filledParameters(dummy.spec.parameters, {}) };
     this.#harness = new ClusterHarness(
-      { ...scenario, fencing: "watchdog" },
+      { ...scenario, remotes: [], fencing: "watchdog" },
       { resources: parameters, device: {}, alerts: {}, arbiter: {} },
     );
   }
