@@ -31,7 +31,7 @@ export type OwnerMessage =
   /** The operation's result is committed, so no later owner needs it. */
   | { readonly type: "noted"; readonly resource: string; readonly transitionKey: string }
   | { readonly type: "pong"; readonly pingIntervalMs: number }
-  /** The answer to `leaving` for a node in maintenance. */
+  /** The answer to `restarting`, and to `leaving` for a node in maintenance. */
   | { readonly type: "keep-services" }
   /** The connection has been stopped. */
   | { readonly type: "detach" }
@@ -70,7 +70,7 @@ export type DaemonMessage =
   | { readonly type: "ping" }
   /** The daemon was told to stop. It exits when the cluster has moved its services away and detached. */
   | { readonly type: "leaving" }
-  /** The daemon exits now with no call in progress, and leaves its services to its next incarnation. */
+  /** The daemon has no call in progress. It exits when this is answered, and leaves its services to its next incarnation. */
   | { readonly type: "restarting" };
 
 // --- the member's end ---

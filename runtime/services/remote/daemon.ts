@@ -30,6 +30,8 @@ interface OwnerLink {
   isAttached: boolean;
   pingIntervalMs: number;
   pingedMs: number;
+  /** An announcement that the link has lost would make the restart look like a crash. */
+  restart?: "announced" | "confirmed";
 }
 
 export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
@@ -191,7 +193,8 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
         link.pingIntervalMs = message.pingIntervalMs;
         break;
       case "keep-services":
-        if (this.#shutdown !== undefined) this.#shutdown = { keepsServices: true, waitsUntilMs: undefined };
+        if (link.restart !== undefined) link.restart = "confirmed";
+        else if (this.#shutdown !== undefined) this.#shutdown = { keepsServices: true, waitsUntilMs: undefined };
         break;
       case "detach":
         this.#isExpected = false;
@@ -221,8 +224,9 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     const shutdown = this.#shutdown;
     if (shutdown === undefined) return;
 
-    const isAttached = this.#link?.isAttached === true;
-    shutdown.waitsUntilMs = isAttached ? undefined : (shutdown.waitsUntilMs ?? nowMs + OWNER_WAIT_MS);
+    const link = this.#link?.isAttached === true ? this.#link : undefined;
+    const isServed = link !== undefined && link.restart !== "announced";
+    shutdown.waitsUntilMs = isServed ? undefined : (shutdown.waitsUntilMs ?? nowMs + OWNER_WAIT_MS);
     if (nowMs >= (shutdown.waitsUntilMs ?? Number.POSITIVE_INFINITY)) {
       this.#exit(1, `No member has connected within ${OWNER_WAIT_MS} ms, so services are left running.`);
       return;
@@ -230,10 +234,13 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     if ((shutdown.keepsServices || !this.#isExpected) && this.#lease.isReliedOn) this.#lease.leave();
     if (!this.#calls.isIdle || this.#lease.isReliedOn) return;
 
-    if (isAttached && shutdown.keepsServices) {
+    if (link === undefined || !shutdown.keepsServices) {
+      if (!this.#isExpected) this.#exit(0, "The daemon exits.");
+    } else if (link.restart === "confirmed") this.#exit(0, "The daemon exits, and its services keep running.");
+    else if (link.restart === undefined) {
+      link.restart = "announced";
       this.#send({ type: "restarting" });
-      this.#exit(0, "The daemon exits, and its services keep running.");
-    } else if (!this.#isExpected) this.#exit(0, "The daemon exits.");
+    }
   }
 
   #exit(code: number, text: string): void {

@@ -192,6 +192,7 @@ export class RemoteSession {
         break;
       case "restarting":
         this.#isRestarting = true;
+        this.#link.send({ type: "keep-services" });
         break;
       case "deferred": {
         const open = this.#calls.get(message.id);
