@@ -24,10 +24,13 @@ function chaos(...words: readonly string[]): Promise<{ readonly code: unknown; r
 }
 
 test("seconds of random faults on real nodes", { skip, concurrency: true }, async (t) => {
-  const honest = t.test("three nodes survive them", async () => {
-    const { code, said: output } = await chaos("--minutes", "0.2", "--seed", "5");
+  const honest = t.test("three members and a remote node survive them", async () => {
+    const { code, said: output } = await chaos("--minutes", "0.2", "--seed", "5", "--remotes", "1");
     assert.equal(code, 0, output);
-    assert.match(output, /[1-9]\d* faults, [1-9]\d* acknowledged changes, .*; nothing found/);
+    assert.match(
+      output,
+      /[1-9]\d* faults, [1-9]\d* acknowledged changes, [1-9]\d* acknowledged writes .*; nothing found/,
+    );
   });
   const lying = t.test("a fence device that falsely reports off is detected", async () => {
     // The first finding ends the campaign. On a busy machine, a freeze can be over before the services have moved.

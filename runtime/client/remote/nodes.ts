@@ -32,6 +32,8 @@ const DEFAULT_VALIDITY_MS = 60 * 60_000;
 const KEY_TIMEOUT_MS = 60_000;
 /** The timeout is the detection time of the node. */
 const MONITOR = { interval: "10s", timeout: "5s" };
+/** Otherwise the loss of one connection makes the scheduler rebalance the others, in the middle of the failover. */
+const META = { "resource-stickiness": "1" };
 
 export interface InviteOptions {
   /** How long the token is valid. Default: an hour. */
@@ -107,6 +109,7 @@ export async function addRemoteNode(
     id: name,
     agent: REMOTE_AGENT,
     parameters: { server, ...given({ port: port?.toString(), reconnect_interval: reconnectInterval }) },
+    meta: META,
     monitor: MONITOR.interval,
     operations: [{ name: "monitor", options: MONITOR }],
     disabled: true,

@@ -9,14 +9,15 @@ import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
 import { eventually } from "../../eventually.ts";
-import { type Cluster, type ClusterNode, configuration, dummy } from "../../lab/cluster.ts";
+import { type Cluster, type ClusterNode, configuration, dummy, pairs } from "../../lab/cluster.ts";
 import { RemoteNodes } from "../../lab/remote-nodes.ts";
 import { median } from "../figures.ts";
 import { cpuTimeMs, residentMebibytes, sentBytes } from "../processes.ts";
 import { type Member, raisePriority, withCluster } from "../with-cluster.ts";
 
-/** As `systole remote add` creates it. */
+/** A connection has these as `systole remote add` creates it. */
 const MONITOR = { interval: "10s", timeout: "5s" };
+const DEFAULTS = `<rsc_defaults><meta_attributes id="defaults">${pairs("defaults", { "resource-stickiness": "1" })}</meta_attributes></rsc_defaults>`;
 /** Dozens of daemons start on the same cores as the members. */
 const CONFIG = { detectionTimeoutMs: 5_000, heartbeatIntervalMs: 200, persistTimeoutMs: 30_000 };
 /** Runs on the first remote node, or else on the second. */
@@ -56,6 +57,8 @@ class GrowingCluster {
     );
     const element = parseXml(configuration(cluster, { resources: "" }));
     await change(client, [{ edit: "replace-configuration", element }], "add the fence device");
+    const parent = [{ name: "configuration" }];
+    await change(client, [{ edit: "put", parent, element: parseXml(DEFAULTS) }], "set the stickiness");
   }
 
   async growTo(size: number): Promise<void> {
