@@ -224,7 +224,9 @@ function refuseUnlessDown(cib: Element, node: string): void {
   const refusal = (text: string) => refused("needed", `The key was not revoked: ${node} ${text}`);
   const fence = `Run "systole fence ${node}", or make sure that it is off and run "systole fence confirm ${node}".`;
   if (isConnected(state))
-    throw refusal(`is connected. Stop it first: systole resource stop ${configured?.host ?? node}`);
+    throw refusal(
+      `is connected. Stop it first: systole resource stop ${configured?.bundle ?? configured?.host ?? node}`,
+    );
   if (active.length > 0) throw refusal(`may still run ${active.join(", ")}. ${fence}`);
   if (configured?.kind !== "remote" || !fencingEnabled) return;
 

@@ -1,6 +1,6 @@
 // Maps actions to agent verbs, and outcomes to the exit codes of the OCF Resource Agent API 1.1.
 
-import type { AgentErrorCode, AgentOutcome, AgentVerb, ResourceIdentity } from "../calls.ts";
+import type { AgentErrorCode, AgentOutcome, AgentVerb } from "../calls.ts";
 import type { OperationStatus } from "../operation.ts";
 
 export const OCF_OK = 0;
@@ -94,6 +94,6 @@ export function stateAfter(action: string): "running" | "stopped" | "promoted" |
 }
 
 /** The executor verifies the actions of native agents. OCF scripts and systemd units do that themselves. */
-export function isNative(resource: ResourceIdentity): boolean {
+export function isNative(resource: { readonly class: string; readonly provider?: string | undefined }): boolean {
   return resource.class === "ocf" && resource.provider === "systole";
 }
