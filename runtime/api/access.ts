@@ -22,6 +22,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "cib-history": "readOnly",
   "cib-document": "readOnly",
   "cib-check": "readOnly",
+  "acl-check": "readOnly",
   "plugin-list": "readOnly",
   "plugin-describe": "readOnly",
   "plugin-verify": "readOnly",

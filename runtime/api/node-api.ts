@@ -111,6 +111,8 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       snapshot: host.stored,
     }),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
+    // Where ACLs apply to the caller, their gate answers.
+    "acl-check": () => ({}),
     "cib-check": async ({ configuration, plugins: candidates }, caller) => ({
       // Reading a bundle starts a process.
       problems: [

@@ -2,7 +2,9 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import { validateConfiguration } from "../../model/validate.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
 import { requireConsent } from "./veto.ts";
@@ -15,7 +17,7 @@ export async function limitedChange(
   { change: { tolerates: _tolerates, ...change }, ...options }: ApiParams<"cib-change">,
 ): Promise<ApiResult<"cib-change">> {
   const { name, privileges, call } = limited;
-  if (!privileges.rules.some(({ kind }) => kind === "write")) throw denial(name, privileges, "change anything");
+  if (!mayWrite(privileges)) throw denial(name, privileges, "change anything");
 
   const current = versionOf(privileges.cib);
   const { base = current } = change;
@@ -38,6 +40,34 @@ export async function limitedChange(
 
   const outcome = await call("cib-change", { ...options, change: { ...change, base, edits: judgement.edits } });
   if (outcome.outcome !== "refused" || privileges.readsAll || GENERAL_REFUSALS.has(outcome.code)) return outcome;
-  const reason = `The cluster does not accept this change (${outcome.code}). The reason may quote what ${name} cannot read. Ask an administrator.`;
-  return { ...outcome, reason };
+  return { ...outcome, reason: withheldReason(name, outcome.code) };
+}
+
+/** For a command with several steps, which must not begin if its last one would be refused. */
+export async function checkChange(
+  { name, privileges, call }: Limited,
+  { edits }: ApiParams<"acl-check">,
+): Promise<ApiResult<"acl-check">> {
+  if (!mayWrite(privileges)) return { refusal: denial(name, privileges, "change anything").message };
+
+  // Whatever the roles allow, a read-only caller must not test guesses of a secret.
+  const shown = await call("cib-query", { section: "configuration" });
+  const judgement = privileges.judge(edits, shown.element);
+  if ("denied" in judgement) return { refusal: denial(name, privileges, judgement.denied).message };
+
+  // A hidden element may refer to what the change deletes.
+  const edited = privileges.isPartial ? applyEdits(privileges.cib, judgement.edits) : undefined;
+  const problems = edited?.ok
+    ? validateConfiguration(configurationOf(edited.cib), configurationOf(privileges.cib))
+    : [];
+  const error = problems.find(({ severity }) => severity === "error");
+  return error === undefined ? {} : { refusal: withheldReason(name, error.code) };
+}
+
+function mayWrite({ rules }: Limited["privileges"]): boolean {
+  return rules.some(({ kind }) => kind === "write");
+}
+
+function withheldReason(name: string, code: string): string {
+  return `The cluster does not accept this change (${code}). The reason may quote what ${name} cannot read. Ask an administrator.`;
 }

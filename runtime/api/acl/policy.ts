@@ -5,7 +5,7 @@ import { childNamed } from "../../kernel/cib/element.ts";
 import type { Privileges } from "../../model/acl/privileges.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
-import { limitedChange } from "./change.ts";
+import { checkChange, limitedChange } from "./change.ts";
 import { denial, type HandledMethod, type Limited } from "./limited.ts";
 import { limitedStatus, showsEvent } from "./views.ts";
 
@@ -72,6 +72,7 @@ const POLICIES: { readonly [Method in HandledMethod]: Policy<Method> } = {
     needs: `a role, and with plugins ${WRITES_ALL.needs}`,
   },
   "cib-change": { allows: () => false, needs: "write access", otherwise: limitedChange },
+  "acl-check": { allows: (user) => user.writesAll, needs: WRITES_ALL.needs, otherwise: checkChange },
   request: {
     allows: (user, { request }) => {
       if (request.request === "attribute") return user.writesStatus;

@@ -10,7 +10,7 @@ import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
@@ -20,6 +20,7 @@ import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
+import { aclRefusal } from "./permission.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
 import { unreadyTargets } from "./unready-targets.ts";
@@ -101,6 +102,8 @@ export class Change {
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
+    const refusal = await aclRefusal(this.#session, draft);
+    if (refusal !== undefined) warnings.push(`This change would be refused: ${refusal}`);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
@@ -128,8 +131,17 @@ export class Change {
    * @throws SystoleError if it is refused; with the code `unknown` if it may or may not have been committed
    */
   async apply(options: ApplyOptions = {}): Promise<Applied> {
+    await this.#requireAllowedBeforeStep();
     await this.#spec.prepare?.(options, (step) => step.apply(options));
     return this.#commit(options);
+  }
+
+  /** A change that is refused must stop nothing. */
+  async #requireAllowedBeforeStep(): Promise<void> {
+    if (this.#spec.step === undefined) return;
+
+    const refusal = await aclRefusal(this.#session, await this.draft());
+    if (refusal !== undefined) throw new SystoleError("not-allowed", `Nothing was changed. ${refusal}`);
   }
 
   /**
@@ -143,6 +155,7 @@ export class Change {
     const check = (draft: Draft) =>
       requireApproved(this.#session, { ...approval, ...given({ base: step?.version }) }, draft, goal?.(draft.before));
     if (prepare !== undefined) await check(await this.draft());
+    await this.#requireAllowedBeforeStep();
     await prepare?.(options, async (change) => {
       step = await change.applyApproved(approval, options);
       return step;

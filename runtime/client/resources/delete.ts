@@ -49,20 +49,17 @@ export async function deleteResources(
       otherwise: notDeletedText(snapshotOf(cib), ids),
     }),
   });
-  const deletion: Change = new Change(session, {
+  return new Change(session, {
     edit,
     forceRemoval,
     step: stop,
     prepare: async (applyOptions, applyStep) => {
-      // A deletion that is refused must stop nothing.
-      await deletion.draft();
       if (applyOptions.signal?.aborted) throw refused("interrupted", "Cancelled. Nothing was changed.");
       const { changed, summary, settled } = await applyStep(stop);
       if (changed) applyOptions.onProgress?.({ kind: "step", text: summary });
       await settled(applyOptions);
     },
   });
-  return deletion;
 }
 
 /** Names the resources that `stopIfActive` has disabled, because they stay so. */

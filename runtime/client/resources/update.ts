@@ -90,15 +90,12 @@ export function uncloneResource(session: Session, id: string): Change {
     },
     goal: () => ({ kind: "settled", otherwise: `"${id}" is still cloned, with clone-max=1.` }),
   });
-  const unclone: Change = new Change(session, {
+  return new Change(session, {
     edit: (cib) => uncloneEdits(cib, id),
     step: shrink,
     prepare: async (options, applyStep) => {
-      // A change that is refused must stop nothing.
-      await unclone.draft();
       const { changed, settled } = await applyStep(shrink);
       if (changed) await settled(options);
     },
   });
-  return unclone;
 }

@@ -162,6 +162,11 @@ export const API = {
     params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
     result: changeOutcomeSchema,
   },
+  /** Says why ACLs would refuse these edits of the caller, if they would. Changes nothing. Since feature level 6. */
+  "acl-check": {
+    params: Type.Object({ edits: changeRequestSchema.properties.edits }, closed),
+    result: Type.Object({ refusal: Type.Optional(Type.String()) }, closed),
+  },
   /** Lists the agents, devices, parameters and operations of a <configuration> that could not run on this node. */
   "cib-check": {
     params: Type.Object(

@@ -5,7 +5,10 @@ import { type TestContext, test } from "node:test";
 import { ROLES } from "../../../runtime/api/access.ts";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
-import type { ApiHandlers } from "../../../runtime/api/server.ts";
+import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
+import { deleteResources } from "../../../runtime/client/resources/delete.ts";
+import { createSession, type Session } from "../../../runtime/client/session.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
@@ -100,4 +103,51 @@ test("the node asks for the vetoes that a user with a partial view cannot forese
   // The constraint would start the switchover later.
   const postponed = moveAsAnn(t, "dbs", "-INFINITY", { to: "n2", promoted: true });
   await assert.rejects(postponed, { code: "not-allowed", message: /it lags/ });
+});
+
+/** A session of ann, whose requests pass the gate. */
+async function sessionOfAnn(t: TestContext, cib: Element): Promise<{ node: FakeNode; session: Session }> {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  node.cib = cib;
+
+  const handlers: ApiHandlers = {
+    ...node.handlers(),
+    "cib-query": ({ section }) => ({
+      version: versionOf(node.cib),
+      element: childNamed(node.cib, section ?? "") ?? node.cib,
+    }),
+  };
+  const hello = { version: "0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
+  const options = { path: `${node.socket}.ann`, hello, handlers, events: node.events, onError: () => {} };
+  const server = await openApiServer({ ...options, acls: new AclGate(node) });
+  t.after(() => server.close());
+
+  const connection = await connectApi(options.path);
+  t.after(() => connection.close());
+  await connection.call("act-as", { user: "ann" });
+  return { node, session: createSession(connection, "ann") };
+}
+
+test("a deletion that would be refused stops nothing, and its preview says so", async (t) => {
+  const writer = ['read xpath="/cib"', 'write xpath="//resources|//constraints|//tags"'];
+  const cases = [
+    withTag(sampleCib()),
+    cibForAnn(...writer, 'deny reference="ip"'),
+    cibForAnn(...writer, 'deny reference="site-n1"'),
+    cibForAnn('read xpath="/cib"', 'write xpath="//meta_attributes"'),
+  ];
+  for (const cib of cases) {
+    const { node, session } = await sessionOfAnn(t, cib);
+    const deletion = await deleteResources(session, "site");
+    assert.match((await deletion.preview()).warnings.join(), /would be refused/);
+    await assert.rejects(deletion.apply({ timeoutMs: 1_000 }), {
+      code: "not-allowed",
+      message: /^Nothing was changed/,
+    });
+    assert.equal(node.cib, cib);
+  }
+
+  const { session } = await sessionOfAnn(t, cibForAnn(...writer, 'deny reference="mail"'));
+  assert.doesNotMatch((await (await deleteResources(session, "site")).preview()).warnings.join(), /refused/);
 });

@@ -57,6 +57,7 @@ const handlers: ApiHandlers = {
   checkup: () => ({ nodes: [] }),
   links: () => ({ transport: "udp", nodes: [] }),
   "alert-test": () => ({ sent: [] }),
+  "acl-check": () => ({}),
   accounts: () => ({ nodes: [] }),
   fencing: () => ({ nodes: [], readers: [], silent: [] }),
   "cluster-tool": () => ({ code: 0, out: "", err: "" }),

@@ -284,6 +284,7 @@ export class FakeNode {
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
       "cib-document": ({ number }) => documentAt(this, number),
       backup: () => ({ cluster: "shop", primary: true, snapshot: this.stored }),
+      "acl-check": () => ({}),
       "cib-change": ({ change }) => this.#change(change),
       request: ({ request }) => {
         this.requests.push(request);
