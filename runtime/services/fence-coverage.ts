@@ -4,7 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { propertiesIn } from "../model/cib/properties.ts";
-import { remoteNodesIn } from "../model/cib/remote-nodes.ts";
+import { remoteNodes, remoteNodesIn } from "../model/cib/remote-nodes.ts";
 import { agentRefusal, PLUG_PARAMETERS, plugArgument, SBD_ADVICE } from "../model/fence-agents.ts";
 import { isFenceAgent } from "../model/plugin-kinds.ts";
 import type { FenceAdvice } from "../model/status/schema.ts";
@@ -80,7 +80,10 @@ export function usableLevels(
 
 function watchdogGap(cib: Element, moment: Moment, target: string): FenceGap | undefined {
   const isArmed = promiseByName(cib, target) !== undefined;
-  const unarmed = { cause: `${target} has no armed watchdog.`, fix: `"systole status" on ${target} says why.` };
+  const fix = remoteNodes(cib).has(target)
+    ? "It arms one while it is connected. If it cannot, the event watchdog-unusable says why."
+    : `"systole status" on ${target} says why.`;
+  const unarmed = { cause: `${target} has no armed watchdog.`, fix };
   const advice = watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
   return advice && gapOf("watchdog", advice);
 }

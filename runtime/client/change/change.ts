@@ -21,6 +21,7 @@ import { estimateDowntime } from "./downtime.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
 import { aclRefusal } from "./permission.ts";
+import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
 import { unreadyTargets } from "./unready-targets.ts";
@@ -84,7 +85,7 @@ export class Change {
     const cycle = base === undefined ? newCycle(cib, edited.cib) : undefined;
     if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);
     const checked = (await check?.(cib, edited.cib)) ?? [];
-    const removals = checkRemovals(cib, edited.cib, forceRemoval);
+    const removals = [checkRemovals, checkRemoteNodes].flatMap((guard) => guard(cib, edited.cib, forceRemoval));
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
     return { ...draft, after, warnings: [...warnings, ...checked, ...removals, ...(size ? [size] : [])] };

@@ -5,7 +5,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { releaseEdits } from "../../model/edits/cluster-stop.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import { attributesSetBy } from "../../model/pending-attributes.ts";
-import { holdOf, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
+import { holdOf, missingRemoteNodes, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
@@ -72,7 +72,8 @@ async function awaitNodes(session: Session, skipped: readonly string[], options:
   let reported = "";
   for await (const _ of watch(session, { timeoutMs, signal, throttleMs: THROTTLE_MS })) {
     const { nodes } = await readStatus(session);
-    const wanted = nodesBefore((await queryCib(session)).cib).filter((id) => !skipped.includes(id));
+    const { cib } = await queryCib(session);
+    const wanted = [...nodesBefore(cib), ...missingRemoteNodes(cib)].filter((id) => !skipped.includes(id));
     const missing = nodes.filter(({ id, state }) => wanted.includes(id) && state !== "online");
     if (missing.length === 0) return;
     names = missing.map(({ name }) => name);

@@ -20,6 +20,7 @@ import type { ApiResult } from "../../protocol/control/schema.ts";
 import { usableLevels } from "../../services/fence-coverage.ts";
 import { remoteState } from "../../services/remote/node-state.ts";
 import { Change } from "../change/change.ts";
+import { formatHeld, heldOnRemoteNodes } from "../change/remote-nodes.ts";
 import type { Applied, ApplyOptions } from "../change/types.ts";
 import { checkedName } from "../cluster/setup.ts";
 import type { Connection } from "../connection.ts";
@@ -102,8 +103,14 @@ export async function addRemoteNode(
   { server = name, port, reconnectInterval, ...options }: AddRemoteOptions = {},
 ): Promise<RemoteInvitation> {
   checkedName(name, "Give the node another one");
-  if (remoteNodes((await queryCib(session)).cib).has(name))
+  const { cib } = await queryCib(session);
+  if (remoteNodes(cib).has(name))
     throw refused("exists", `There is a node ${name} already. For a new token: systole remote invite ${name}`);
+  if (entryOf(cib, name) !== undefined)
+    throw refused(
+      "exists",
+      `A former node ${name} still has attributes. To delete them: systole remote remove ${name}`,
+    );
 
   const creation = await createResource(session, {
     id: name,
@@ -148,6 +155,9 @@ export async function revokeRemoteKey(
 
   if (remoteNodes(cib).get(node)?.kind === "remote") {
     refuseIfLost(cib, node);
+    const held = heldOnRemoteNodes(cib).find((one) => one.node === node);
+    if (held !== undefined) throw refused("unmanaged", `Nothing was changed. ${formatHeld(held)}`);
+
     const { changed, summary, settled } = await stopResources(session, node).apply(options);
     if (changed) options.onProgress?.({ kind: "step", text: summary });
     await settled(options);

@@ -49,6 +49,11 @@ export function isConnected(cib: Element, name: string): boolean {
   return isTrue(childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["in_ccm"]);
 }
 
+/** The node has been connected, fenced or known to be empty since the status was last lost. Otherwise, anything may run there. */
+export function isSeen(cib: Element, name: string): boolean {
+  return childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["node_fenced"] !== undefined;
+}
+
 /** The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute. */
 export function memberEntries(cib: Element): Element[] {
   return configuredNodes(cib).filter(isMemberEntry);

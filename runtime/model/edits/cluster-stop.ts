@@ -5,9 +5,10 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { isSeen } from "../cib/remote-nodes.ts";
 import { CONSTRAINTS, CRM_CONFIG, configSection, configuredNode } from "../cib/sections.ts";
 import { cleanlyStoppedIncarnation, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
-import type { Activity, ResourceStatus } from "../status/schema.ts";
+import type { Activity, NodeStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
@@ -36,10 +37,12 @@ function renames(cib: Element, rename: (name: string) => string | undefined): Ci
 export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const { resources, nodes } = clusterStatus(cib);
   const running = resources.filter(isPlaced);
+  const remotes = noteOf(cib, "remotes") ?? remoteNames(nodes, ({ state }) => state === "online");
   const own = {
     ...HELD,
     [NOTES.nodes]: noteOf(cib, "nodes") ?? formatIncarnations(cib),
     [NOTES.services]: noteOf(cib, "services") ?? running.map(({ id }) => id).join(" "),
+    ...(remotes === "" ? {} : { [NOTES.remotes]: remotes }),
     ...(startsAgain ? { [NOTES.startAgain]: "true" } : {}),
   };
   const pairs = Object.entries(own).map(([name, value]) => element("nvpair", { id: `${HOLD}-${name}`, name, value }));
@@ -61,10 +64,20 @@ export function exitNodesEdits(cib: Element): EditResult {
     const path = [...CRM_CONFIG, { name: "cluster_property_set", id: HOLD }, pair];
     return { edit: "set", path, attributes: { name, value } };
   };
-  const active = clusterStatus(cib).resources.flatMap(activitiesIn);
+  const { resources, nodes } = clusterStatus(cib);
+  const active = resources.flatMap(activitiesIn);
   const busy = new Set(active.filter(({ role }) => role !== "Stopped").map(({ node }) => node));
   const edits = [note(NOTES.ending, formatIncarnations(cib)), note(NOTES.empty, formatIncarnations(cib, busy))];
-  return plan(edits, "All nodes end.");
+
+  const empty = remoteNames(nodes, ({ name, state }) => !busy.has(name) && state !== "unclean" && isSeen(cib, name));
+  return plan(empty === "" ? edits : [...edits, note(NOTES.emptyRemotes, empty)], "All nodes end.");
+}
+
+function remoteNames(nodes: readonly NodeStatus[], isMeant: (node: NodeStatus) => boolean): string {
+  return nodes
+    .filter((node) => node.kind === "remote" && isMeant(node))
+    .map(({ name }) => name)
+    .join(" ");
 }
 
 /** Releases the hold. `without`: ids of nodes that stay down. */
@@ -82,8 +95,8 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = cleanlyStoppedIncarnation(cib, id);
   const uname = configuredNode(cib, id)?.attributes["uname"];
-  const isSeen = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
-  if (incarnation === undefined || uname === undefined || isSeen) return [];
+  const hasState = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
+  if (incarnation === undefined || uname === undefined || hasState) return [];
   const gone = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" };
   const attributes = { uname, ...gone, "systole-incarnation": `${incarnation}` };
   return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];

@@ -1,7 +1,9 @@
 // Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set that keeps all resources stopped and
 // notes the previous state. See edits/cluster-stop.ts for the edits.
 
-import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { literalValue } from "../cib/attribute-sets.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
 import { configSection } from "../cib/sections.ts";
 import { isTrue } from "../values/text.ts";
 
@@ -20,6 +22,10 @@ export const NOTES = {
   ending: "systole-nodes-end",
   /** The subset on which nothing was left running. */
   empty: "systole-nodes-empty",
+  /** The names of the remote nodes that were online at the time of the stop. */
+  remotes: "systole-remote-nodes-before",
+  /** The names of all remote nodes on which nothing was left running. */
+  emptyRemotes: "systole-remote-nodes-empty",
 } as const;
 
 export function propertySets(cib: Element): readonly Element[] {
@@ -48,6 +54,22 @@ export function nodesBefore(cib: Element): readonly string[] {
   return incarnationsIn(cib, "nodes").map(([id]) => `${id}`);
 }
 
+export function emptyRemoteNodes(cib: Element): readonly string[] {
+  return splitList(noteOf(cib, "emptyRemotes"));
+}
+
+/** The remote nodes that were stopped with the cluster, and whose daemon has not answered since. Until then, they have the attribute `shutdown`. */
+export function missingRemoteNodes(cib: Element): readonly string[] {
+  const [empty, configured] = [new Set(emptyRemoteNodes(cib)), remoteNodes(cib)];
+  return splitList(noteOf(cib, "remotes")).filter((name) => {
+    if (!empty.has(name) || !configured.has(name)) return false;
+
+    const state = childNamed(childNamed(cib, "status"), "node_state", name);
+    const attributes = childNamed(state, "transient_attributes");
+    return state === undefined || literalValue(attributes, "instance_attributes", "shutdown") !== undefined;
+  });
+}
+
 export function ranBefore(cib: Element): readonly string[] {
   return splitList(noteOf(cib, "services"));
 }
@@ -62,9 +84,9 @@ export function cleanlyStoppedIncarnation(cib: Element, id: string): number | un
   return incarnationsIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
 }
 
-/** True if automatic start was requested and all previous members have restarted. */
+/** True if automatic start was requested and all previous nodes are back. */
 export function isDueToStart(cib: Element, incarnationOf: (id: number) => number | undefined): boolean {
-  if (!isTrue(noteOf(cib, "startAgain"))) return false;
+  if (!isTrue(noteOf(cib, "startAgain")) || missingRemoteNodes(cib).length > 0) return false;
   const incarnations = incarnationsIn(cib, "nodes");
   return incarnations.length > 0 && incarnations.every(([id = 0, before = 0]) => (incarnationOf(id) ?? 0) > before);
 }

@@ -4,8 +4,10 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";
 import { propertiesIn } from "../cib/properties.ts";
+import { isSeen } from "../cib/remote-nodes.ts";
 import { baseId } from "../cib/resources.ts";
 import { historiesOf } from "../history/entries.ts";
+import { remoteKeyRecords } from "../records/cluster-secrets.ts";
 import { keptStateOf } from "../records/kept-state.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import type { Configured } from "./configured.ts";
@@ -33,8 +35,9 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
   const probed = [...inactive].filter((id) => configured.primitives.get(id)?.isProbed === true);
   const unprobed = new Map<string, string>();
   for (const node of inactive.size === 0 ? [] : nodes) {
-    if (node.type === "remote" || node.type === "ping") continue;
-    const isDue = probesEverywhere(configuration) && node.state !== "offline" && node.state !== "shutting-down";
+    if (node.type === "ping" || (node.type === "remote" && !isUnseenRemote(cib, node))) continue;
+    const mayRunServices = node.type === "remote" || (node.state !== "offline" && node.state !== "shutting-down");
+    const isDue = probesEverywhere(configuration) && mayRunServices;
     const kept = keptStateOf(cib, node.id)?.services.map(baseId) ?? [];
     const open = new Set([...(isDue ? probed : []), ...kept].filter((id) => inactive.has(id) && !unprobed.has(id)));
     if (open.size > 0 && node.nodeState !== undefined) {
@@ -50,6 +53,12 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
     return resource.members.length === 0 ? resource : { ...resource, members: resource.members.map(marked) };
   };
   return unprobed.size === 0 ? [...tree] : tree.map(marked);
+}
+
+/** After a restart of all members, its services run on until a member connects. In maintenance, none does. */
+function isUnseenRemote(cib: Element, { name, connection }: NodeFacts): boolean {
+  const isWanted = connection?.state !== "disabled" && connection?.host === undefined;
+  return isWanted && remoteKeyRecords(cib).has(name) && !isSeen(cib, name);
 }
 
 function inactiveIn(resources: readonly ResourceStatus[], found: Set<string>): Set<string> {

@@ -40,7 +40,7 @@ import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { sendOrder, sessionEpoch } from "./remote/owners.ts";
-import { recordReport } from "./remote/sessions.ts";
+import { recordReport, recordStoppedNodes } from "./remote/sessions.ts";
 import { nodeStateEvent } from "./status/node-state-events.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { RecoveryLog } from "./status/recovery-log.ts";
@@ -410,6 +410,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
+      recordStoppedNodes(context);
       restoreAttributes(context);
       this.#newPlugins.reprobe(context);
       this.#fences.cancelObsolete(context.incarnationOf);

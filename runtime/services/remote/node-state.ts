@@ -2,7 +2,6 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { INCARNATION } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
 
 /** MEMBER.INCARNATION.EPOCH of the attached owner. */
@@ -53,9 +52,9 @@ export function isUnseen({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
 }
 
-/** No daemon has been attached since the node was known to be empty, so it runs nothing. */
+/** No daemon has been attached since the node was known to be empty: by its first key, a clean stop or a fence. So it runs nothing. */
 export function isUnused({ attributes }: Element): boolean {
-  return ISSUED_EPOCH in attributes && "node_fenced" in attributes && !(INCARNATION in attributes);
+  return ISSUED_EPOCH in attributes && "node_fenced" in attributes && attributes["expected"] === "down";
 }
 
 /** The attribute of a member on which the start of this connection has failed. */

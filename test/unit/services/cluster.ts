@@ -103,6 +103,7 @@ export class Cluster {
   /** Asked before each effect of a node is performed; true: here its process or its computer ends. */
   beforeEffect: ((id: NodeId, effect: NodeEffect) => boolean) | undefined;
   readonly #queue: { readonly atMs: number; readonly order: number; readonly act: () => void }[] = [];
+  readonly #memberCount: number;
   #order = 0;
   #viewNumber = 0;
   readonly #boots = new Map<NodeId, number>();
@@ -110,6 +111,7 @@ export class Cluster {
   #departures: Departure[] = [];
 
   constructor(count: number, configuration: string) {
+    this.#memberCount = count;
     const document = withConfiguration(configuration, count);
     this.nodes = Array.from({ length: count }, (_, at) => this.#makeNode(at + 1, count, document));
   }
@@ -138,7 +140,7 @@ export class Cluster {
     return { ...node, machine: this.#machine(node, count) };
   }
 
-  #machine(node: { id: NodeId; incarnation: number; log: DurableLog }, count = this.nodes.length): NodeMachine {
+  #machine(node: { id: NodeId; incarnation: number; log: DurableLog }, count = this.#memberCount): NodeMachine {
     const nodes = Array.from({ length: count }, (_, at) => ({ id: at + 1, name: `n${at + 1}`, votes: 1 }));
     const quorum = {
       nodes,

@@ -6,6 +6,7 @@ import type { CibEdit } from "../../../kernel/messages.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
+import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
 import { RELEASE } from "../../../model/status/nodes.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -20,11 +21,12 @@ import {
   ISSUED_EPOCH,
   isConnected,
   issuedEpoch,
+  isUnused,
   OWNER,
   ownerOf,
   remoteState,
 } from "../../remote/node-state.ts";
-import { recordElement } from "../../start-records/reported.ts";
+import { recordElement, unobservedOn } from "../../start-records/reported.ts";
 import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { externalFailureEdits } from "../status/external-failure.ts";
@@ -177,15 +179,30 @@ function release({ remote, epoch }: Session, member: NodeId, context: Controller
   context.replan(`${nodeName(context.config, member)} no longer has the connection of ${remote}`);
 }
 
-/** Nothing runs on the node. Its connection waits until the daemon answers again, instead of failing on one member after the other. */
 export function recordFence(name: string, context: ControllerContext): void {
-  const { writer } = context;
   recordOff(name, context);
+  awaitDaemon(name, `${name} is off`, context);
+}
+
+/** The connection of a node that runs nothing waits until the daemon answers again, instead of failing on one member after the other. */
+function awaitDaemon(name: string, why: string, context: ControllerContext): void {
+  const { writer } = context;
   if (remoteNodes(writer.working).get(name)?.kind !== "remote") return;
 
   const edit = attributeEdit(writer.working, name, "shutdown", epochSeconds(context));
   if (edit !== undefined) writer.write([edit]);
-  context.replan(`${name} is off`);
+  context.replan(why);
+}
+
+/** The status is lost when all members exit, but the record of a cluster stop tells which nodes it has left empty. */
+export function recordStoppedNodes(context: ControllerContext): void {
+  const { writer, primary } = context;
+  for (const name of primary ? emptyRemoteNodes(writer.working) : []) {
+    if (remoteState(writer.working, name) !== undefined || !remoteNodes(writer.working).has(name)) continue;
+
+    writer.write([stateEdit(name, { ...DOWN, node_fenced: "0", [ISSUED_EPOCH]: "0" })]);
+    awaitDaemon(name, `${name} was stopped with the cluster`, context);
+  }
 }
 
 function recordReboot(name: string, context: ControllerContext): void {
@@ -234,6 +251,10 @@ export function recordConnectionResult(result: OperationResult, before: Element,
   const { action, intervalMs, resource } = result.operation;
   const owner = ownerOf(context.writer.working, resource.id);
   if (action === "migrate_from" && isFailure(result)) takeBackMigration(result, context);
+
+  const state = remoteState(context.writer.working, resource.id);
+  if (action === "start" && isFailure(result) && state !== undefined && isUnused(state))
+    awaitDaemon(resource.id, `${resource.id} is not reachable`, context);
   if (owner?.member !== result.node || owner.incarnation !== result.incarnation) return;
 
   if (action === "stop" && !isFailure(result)) recordStop(resource.id, owner.epoch, context);
@@ -300,7 +321,7 @@ function recordLoss(name: string, reason: string, before: Element, context: Cont
 function recordStop(name: string, epoch: number, context: ControllerContext): void {
   const cib = context.writer.working;
   const state = remoteState(cib, name);
-  const isEmpty = activeResources(cib, name).length === 0;
+  const isEmpty = activeResources(cib, name).length === 0 && unobservedOn(cib, name).length === 0;
   const issued = { [ISSUED_EPOCH]: `${Math.max(issuedEpoch(cib, name), epoch + 1)}` };
   const history = isEmpty && childNamed(state, "lrm") !== undefined ? historyPath(name).slice(0, -1) : undefined;
   const edits: CibEdit[] = [

@@ -1,0 +1,51 @@
+// Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence could.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { refused } from "../../os/errors.ts";
+import { activeServices, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
+
+/** The services of remote nodes that are unmanaged, or out of reach. */
+export function heldOnRemoteNodes(cib: Element): LeftRunning[] {
+  const nodes = remoteNodes(cib);
+  if (nodes.size === 0) return [];
+
+  const detached = activeServices(cib).filter(({ node }) => !isConnected(cib, node));
+  const unmanaged = leftRunning(cib).filter(({ node }) => isConnected(cib, node));
+  return [...detached, ...unmanaged].filter(({ node }) => nodes.get(node)?.kind === "remote");
+}
+
+export function formatHeld(held: LeftRunning): string {
+  const confirm = commandLine("fence", "confirm", held.node);
+  const remedy = `Connect ${held.node} and end the maintenance first. If its machine is off, run "${confirm}".`;
+  return `The cluster cannot stop ${leftRunningText([held])} now, and would have to fence that node. ${remedy}`;
+}
+
+/**
+ * Returns the warnings for a change that ends the maintenance of a disconnected node.
+ * @throws SystoleError `unmanaged` if the fence would be certain, unless `force` is true.
+ */
+export function checkRemoteNodes(before: Element, after: Element, force: boolean | undefined): string[] {
+  const held = heldOnRemoteNodes(before);
+  if (held.length === 0) return [];
+
+  const isUnmanagedIn = (cib: Element, name: string) => leftRunning(cib).some(({ node }) => node === name);
+  const removed = held.filter(({ node }) => !remoteNodes(after).has(node));
+  const released = held.filter(
+    ({ node }) => !isConnected(before, node) && isUnmanagedIn(before, node) && !isUnmanagedIn(after, node),
+  );
+
+  const resources = released.length === 0 ? [] : clusterStatus(after).resources;
+  const disabled = released.filter(({ node }) => resources.some(({ id, disabled }) => id === node && disabled));
+  const [doomed] = [...removed, ...disabled];
+  if (doomed !== undefined && force !== true) {
+    const start = removed.includes(doomed) ? "" : ` To connect it: ${commandLine("resource", "start", doomed.node)}`;
+    throw refused("unmanaged", `Nothing was changed. ${formatHeld(doomed)}${start}`);
+  }
+
+  return [...new Set([...removed, ...released])].map(
+    (one) => `Still running: ${leftRunningText([one])}. That node is fenced unless a member can connect to it.`,
+  );
+}

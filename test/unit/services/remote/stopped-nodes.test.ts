@@ -1,0 +1,126 @@
+// Tests remote nodes that were stopped on purpose, alone or with the cluster, and the changes that would get one fenced.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkRemoteNodes } from "../../../../runtime/client/change/remote-nodes.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
+import { CRM_CONFIG, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
+import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
+import { missingRemoteNodes } from "../../../../runtime/model/records/cluster-stop.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { orThrow } from "../../../../runtime/os/errors.ts";
+import { configuration, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+
+const LONG_MS = 150_000;
+const MEMBERS = [1, 2, 3];
+const R1 = [...RESOURCES, { name: "primitive", id: "r1" }];
+
+const cibOf = (cluster: RemoteCluster) => cluster.node(3).machine.cib;
+const fences = (cluster: RemoteCluster) => cluster.count({ action: "power-off", node: "r1" });
+
+const pair = (parent: typeof R1, name: string, value: string): CibEdit => ({
+  edit: "set",
+  path: [...parent, { name: "nvpair", id: name }],
+  attributes: { name, value },
+});
+const role = (value: string) => pair([...R1, { name: "meta_attributes", id: "m" }], "target-role", value);
+const maintenance = (value: string) =>
+  pair([...CRM_CONFIG, { name: "cluster_property_set", id: "o" }] as typeof R1, "maintenance-mode", value);
+
+function change(cluster: RemoteCluster, edits: readonly CibEdit[], id = `at-${cluster.nowMs}`): void {
+  cluster.input(3, { type: "change", request: { id, who: "test", why: "test", edits } });
+  cluster.run(SETTLE_MS);
+}
+
+function running(): RemoteCluster {
+  const cluster = new RemoteCluster(configuration()).form();
+  const key = secretRecordEdit(cibOf(cluster), remoteKeyName("r1"), { revision: "0".repeat(32), changedEpochMs: 0 });
+  change(cluster, [key], `${SECRET_REQUEST}1`);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+  return cluster;
+}
+
+function restartMembers(cluster: RemoteCluster): void {
+  for (const member of MEMBERS) cluster.silence(member);
+  cluster.breakLinks();
+  cluster.start(...MEMBERS);
+  cluster.form();
+}
+
+function cutOff(cluster: RemoteCluster): void {
+  for (const member of MEMBERS) cluster.cut.add(member);
+}
+
+test("a node that was stopped cleanly and is then unreachable is not fenced, and its service starts after one attempt", () => {
+  const cluster = running();
+  change(cluster, [role("Stopped")]);
+  cutOff(cluster);
+  change(cluster, [role("Started")]);
+  cluster.run(LONG_MS);
+  assert.equal(fences(cluster), 0);
+  assert.equal(cluster.xml(3).split('name="fail-count-r1#start_0"').length - 1, 1);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+
+  cluster.cut.clear();
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+});
+
+function stoppedCluster(startsAgain: boolean): RemoteCluster {
+  const cluster = running();
+  change(cluster, orThrow(holdEdits(cibOf(cluster), startsAgain)).edits);
+  change(cluster, orThrow(exitNodesEdits(cibOf(cluster))).edits);
+  cutOff(cluster);
+  restartMembers(cluster);
+  assert.deepEqual([missingRemoteNodes(cibOf(cluster)), cluster.where("web")], [["r1"], []]);
+  return cluster;
+}
+
+test("a stopped cluster starts again when its remote node is back", () => {
+  const cluster = stoppedCluster(true);
+  cluster.cut.clear();
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual([cluster.where("web"), cluster.count({ action: "start", resource: "web" })], [["r1"], 2]);
+});
+
+test("a stopped cluster that starts without its remote node neither waits for it nor fences it", () => {
+  const cluster = stoppedCluster(false);
+  change(cluster, orThrow(releaseEdits(cibOf(cluster), ["r1"])).edits);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+
+  cluster.run(LONG_MS);
+  assert.equal(fences(cluster), 0);
+});
+
+test("after a restart of all members in maintenance, its service is unknown, not stopped", () => {
+  const cluster = running();
+  change(cluster, [maintenance("true")]);
+  restartMembers(cluster);
+
+  assert.equal(clusterStatus(cibOf(cluster)).resources.find(({ id }) => id === "web")?.unprobedOn, "r1");
+});
+
+test("a change that would get a node with services fenced is refused", () => {
+  const cluster = running();
+  const check = (edit: CibEdit, force?: boolean) => {
+    const edited = applyEdits(cibOf(cluster), [edit]);
+    assert.ok(edited.ok);
+    return checkRemoteNodes(cibOf(cluster), edited.cib, force);
+  };
+  const deletion: CibEdit = { edit: "delete", path: R1 };
+  assert.deepEqual(check(deletion), []);
+
+  const node = [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: "r1" }];
+  const inMaintenance = (value: string) =>
+    pair([...node, { name: "instance_attributes", id: "a" }] as typeof R1, "maintenance", value);
+  change(cluster, [{ edit: "set", path: node, attributes: { uname: "r1", type: "remote" } }, inMaintenance("true")]);
+  change(cluster, [role("Stopped")]);
+  assert.deepEqual([cluster.owner, cluster.where("web")], [undefined, ["r1"]]);
+
+  assert.throws(() => check(deletion), { code: "unmanaged" });
+  assert.throws(() => check(inMaintenance("false")), { code: "unmanaged" });
+  assert.equal(check(deletion, true).length, 1);
+  assert.deepEqual(check(role("Started")), []);
+});
