@@ -1,14 +1,23 @@
 // Lists the users of the ACLs, and lets them operate the resources of a tag.
 
+import { isPartialView } from "../model/acl/partial.ts";
 import { type AclEntry, aclEntries, grantEdits, revokeEdits } from "../model/acl/tag-role.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { SystoleError } from "../os/errors.ts";
 import { momentNow } from "../os/time-zone.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
 
+/** @throws SystoleError `not-allowed` if ACLs hide a part of the CIB, because the list could be incomplete */
 export async function listAcls(connection: Connection): Promise<{ isEnforced: boolean; entries: AclEntry[] }> {
   const { cib } = await queryCib(connection);
+  if (isPartialView(cib))
+    throw new SystoleError(
+      "not-allowed",
+      "ACLs are enforced, and may hide roles from you. Ask an administrator for the list, or for read access to the whole CIB.",
+    );
+
   return { isEnforced: propertiesOf(cib, momentNow()).aclsEnforced, entries: aclEntries(cib) };
 }
 

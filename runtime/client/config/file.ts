@@ -2,6 +2,7 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { validateChangedView } from "../../model/acl/validate.ts";
 import { type Agents, configurationOf, shortDefaultWarnings } from "../../model/as-code/build.ts";
 import { describeConfiguration } from "../../model/as-code/describe.ts";
 import { ConfigFileError, type Part } from "../../model/as-code/document.ts";
@@ -11,7 +12,7 @@ import { clusterProperties } from "../../model/edits/cluster.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
-import { type Problem, problemText, validateCib } from "../../model/validate.ts";
+import { type Problem, problemText } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import type { ChangeSpec } from "../change/change.ts";
@@ -72,7 +73,7 @@ async function specOf(
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
-  const problems = validateCib(next);
+  const problems = validateChangedView(next, cib);
   const wrong = problems.filter(({ severity }) => severity === "error");
   if (wrong.length > 0) throw invalidData("invalid", `The cluster cannot be what ${file} says:`, wrong.map(format));
   const changes = diffElements(running, configuration);

@@ -1,6 +1,6 @@
 // Carries a change from a user's view over to the whole CIB, so that what the user could not see is neither deleted nor overwritten.
 
-import { type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
 import type { Rights } from "./rights.ts";
 import { siblingKeys } from "./writes.ts";
 
@@ -13,6 +13,7 @@ export function withHiddenParts(rights: Rights, wanted: Element): Element | unde
   if (view === undefined) return undefined;
   if (sameElement(view, wanted)) return rights.element;
   if (rights.access === "deny" && !sameAttributes(view, wanted)) return undefined;
+  if (repeatsHiddenOption(rights.element, view, wanted)) return undefined;
 
   const { shown, hiddenAfter } = splitChildren(rights, new Set(siblingKeys(wanted.children)));
   const hiddenKeys = new Set(siblingKeys([...hiddenAfter.values()].flat()));
@@ -27,6 +28,20 @@ export function withHiddenParts(rights: Rights, wanted: Element): Element | unde
 
   const { attributes } = rights.access === "deny" ? rights.element : wanted;
   return { name: wanted.name, attributes, children };
+}
+
+/** With two pairs of one name, the hidden one could stay in effect, or be overridden. */
+function repeatsHiddenOption(whole: Element, view: Element, wanted: Element): boolean {
+  const [stored, shown] = [new Set(optionKeys(whole)), new Set(optionKeys(view))];
+  return optionKeys(wanted).some((key) => stored.has(key) && !shown.has(key));
+}
+
+function optionKeys({ children }: Element): string[] {
+  return children.flatMap((set) =>
+    childrenNamed(set, "nvpair").flatMap(({ attributes: { name } }) =>
+      name === undefined ? [] : `${set.name} ${name}`,
+    ),
+  );
 }
 
 /** The visible children by key, and the hidden ones by the key of the nearest earlier sibling that is `kept`. */

@@ -101,7 +101,8 @@ export class Privileges {
 
   /** Whether the user can read the resource and its history. */
   sees(resource: string): boolean {
-    return this.#resource(resource) !== undefined && !this.mentionsHidden(baseId(resource));
+    // Of a fence device, the role of a tag shows only the name and the state.
+    return this.#resource(resource)?.inherited !== undefined && !this.mentionsHidden(baseId(resource));
   }
 
   /** Whether the user may start and stop the resource. */

@@ -9,6 +9,7 @@ import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { type EditResult, freshId, plan } from "../edits/plan.ts";
 import { findTag } from "../edits/tag.ts";
+import { isPartialView } from "./partial.ts";
 import { isExempt, roleIdsOf, subjectOf } from "./rules.ts";
 import { tagWrites, VIEW_PREFIX } from "./tag-view.ts";
 
@@ -84,6 +85,8 @@ export function revokeEdits(cib: Element, user: string, tag?: string): EditResul
   const isRevoked = (id: string): boolean => tag === undefined || id === `${ROLE_PREFIX}${tag}`;
   const targets = targetsOf(cib, user).filter((target) => tag === undefined || roleIdsOf(target).some(isRevoked));
   const what = tag === undefined ? "role" : `role for the tag "${tag}"`;
+  if (targets.length === 0 && isPartialView(cib))
+    return { refused: `You can read no ${what} of ${user}, but ACLs may hide it from you. Ask an administrator.` };
   if (targets.length === 0)
     return { refused: `${user} has no ${what}. "${commandLine("acl", "list")}" shows the roles.`, code: "not-found" };
 

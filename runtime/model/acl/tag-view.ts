@@ -15,6 +15,9 @@ export type Extent = "element" | "subtree";
 
 const CONFIGURATION = "/cib/configuration";
 const NODE_STATE = "/cib/status/node_state";
+const DEVICES = `${CONFIGURATION}/resources//primitive[@class='stonith']`;
+/** Without these, a fence device that is meant to be stopped would count as an outage. */
+const DEVICE_OPTIONS = ["target-role", "is-managed", "maintenance"];
 /** The names of the node attributes that are about one resource begin with these. */
 const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
 /** Without these, the status would be wrong. Any other attribute or record may be about any resource. */
@@ -23,6 +26,8 @@ const RECORDS = ["systole-voters", "systole-arbiter", "systole-pair", UNFENCED, 
 
 const startsWithAny = (operand: string, prefixes: readonly string[]): string =>
   prefixes.map((prefix) => `starts-with(${operand},'${prefix}')`).join(" or ");
+
+const hasAnyName = (names: readonly string[]): string => names.map((name) => `@name='${name}'`).join(" or ");
 
 function pathsOf(tag: string) {
   const members = `${CONFIGURATION}/tags/tag[@id='${tag}']/obj_ref/@id`;
@@ -46,8 +51,9 @@ export function tagWrites(tag: string): { readonly operate: string; readonly mov
 /** The resources with their history, and what a status needs of the cluster around them. */
 export function tagView(tag: string): Readonly<Record<Extent, readonly string[]>> {
   const { resources, isOwn, locations } = pathsOf(tag);
-  const isInstance = (id: string): string => `${isOwn(id)} or ${isOwn(`substring-before(${id},':')`)}`;
-  const isNodeState = NODE_ATTRIBUTES.map((name) => `@name='${name}'`).join(" or ");
+  const isShown = (id: string): string => `${isOwn(id)} or ${id}=${DEVICES}/@id`;
+  const isInstance = (id: string): string => `${isShown(id)} or ${isShown(`substring-before(${id},':')`)}`;
+  const isNodeState = hasAnyName(NODE_ATTRIBUTES);
   const [properties, nodes] = [`${CONFIGURATION}/crm_config/*`, `${CONFIGURATION}/nodes/node`];
   const attributes = `${NODE_STATE}/transient_attributes/*/nvpair`;
 
@@ -55,18 +61,19 @@ export function tagView(tag: string): Readonly<Record<Extent, readonly string[]>
     element: [
       ...["/cib", "/cib/status", NODE_STATE, properties, nodes],
       ...["crm_config", "nodes", "resources", "constraints"].map((name) => `${CONFIGURATION}/${name}`),
-      `${CONFIGURATION}/resources//primitive[@class='stonith']`,
+      DEVICES,
     ],
     subtree: [
       `${properties}/nvpair[not(starts-with(@name,'systole-')) or ${startsWithAny("@name", RECORDS)}] | ${properties}/rule`,
       `${nodes}/instance_attributes/nvpair[${isNodeState}] | ${attributes}[${isNodeState}]`,
       `${CONFIGURATION}/rsc_defaults | ${CONFIGURATION}/op_defaults | ${CONFIGURATION}/tags/tag[@id='${tag}']`,
       `${resources} | ${locations}`,
+      `${DEVICES}/meta_attributes/nvpair[${hasAnyName(DEVICE_OPTIONS)}]`,
       `${CONFIGURATION}/resources/template[@id=${resources}/@template or @id=${resources}//primitive/@template]`,
       `${NODE_STATE}/lrm/lrm_resources/lrm_resource[${isInstance("@id")}]`,
       ...RESOURCE_ATTRIBUTES.map((prefix) => {
         const rest = `substring-after(@name,'${prefix}')`;
-        return `${attributes}[${isInstance(rest)} or ${isOwn(`substring-before(${rest},'#')`)}]`;
+        return `${attributes}[${isInstance(rest)} or ${isShown(`substring-before(${rest},'#')`)}]`;
       }),
     ],
   };

@@ -6,6 +6,7 @@ import { ROLES } from "../../../runtime/api/access.ts";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
+import { listAcls, revokeRoles } from "../../../runtime/client/acls.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
@@ -150,4 +151,10 @@ test("a deletion that would be refused stops nothing, and its preview says so", 
 
   const { session } = await sessionOfAnn(t, cibForAnn(...writer, 'deny reference="mail"'));
   assert.doesNotMatch((await (await deleteResources(session, "site")).preview()).warnings.join(), /refused/);
+});
+
+test("a user who cannot read the roles is not told that there are none", async (t) => {
+  const { session } = await sessionOfAnn(t, withTag(sampleCib()));
+  await assert.rejects(listAcls(session), { code: "not-allowed" });
+  await assert.rejects(revokeRoles(session, "ann").draft(), { message: /may hide/ });
 });

@@ -10,9 +10,10 @@ import { diffElements } from "../../../kernel/cib/diff.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";
 import type { Patchset } from "../../../kernel/messages.ts";
+import { validateChangedView } from "../../../model/acl/validate.ts";
 import { problemText, validateCib } from "../../../model/validate.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import { readCibFile, refuse, refuseInvalid } from "../../cib-file.ts";
+import { readCibFile, refuse } from "../../cib-file.ts";
 import type { CliIo } from "../../io.ts";
 import { applyChange, printApplied } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
@@ -33,12 +34,12 @@ export interface ApplyFlags extends ChangeOptions {
 
 export async function applyFile(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
   const document = await readCibFile(io, file);
-  refuseInvalid(document, file);
+  await refuseInvalidFile(io, options, document, file);
   await withClient(io, options, async (session) => {
     const change = await replaceConfiguration(session, document, { source: file, force: options.force === true });
     const draft = await change.draft();
     // The cluster adds its own records to the file, and one of them is the unfenced mode.
-    const problems = validateCib(withConfigurationOf(document, draft.after));
+    const problems = validateChangedView(withConfigurationOf(document, draft.after), draft.before);
     const warnings = [...problems.map(problemText), ...draft.warnings];
     if (draft.edits.length > 0 && (options.plan || options.dryRun)) return printDryRun(io, options, change, warnings);
     const diff = renderDiff(io, draft);
@@ -50,6 +51,15 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
           : ["Nothing to change: the running configuration is the same."],
     });
   });
+}
+
+/** An error may come from what ACLs hide. Without a node to ask, the file is judged alone. */
+async function refuseInvalidFile(io: CliIo, options: SessionOptions, document: Element, file: string): Promise<void> {
+  const problems = validateCib(document);
+  if (!problems.some(({ severity }) => severity === "error")) return;
+
+  const running = await withClient(io, options, queryCib).catch(() => undefined);
+  refuse(running === undefined ? problems : validateChangedView(document, running.cib), file);
 }
 
 /** Prints the patchset between two files or changes of the history, or from the running CIB to a file. */

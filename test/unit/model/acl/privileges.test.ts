@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element, sameElement } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../runtime/kernel/messages.ts";
@@ -10,6 +10,7 @@ import { isPartialView } from "../../../../runtime/model/acl/partial.ts";
 import { Privileges } from "../../../../runtime/model/acl/privileges.ts";
 import { type AclUser, rulesOf } from "../../../../runtime/model/acl/rules.ts";
 import { aclEntries, grantEdits, revokeEdits } from "../../../../runtime/model/acl/tag-role.ts";
+import { validateChangedView } from "../../../../runtime/model/acl/validate.ts";
 import { moveEdits } from "../../../../runtime/model/edits/move.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { restartEdits } from "../../../../runtime/model/edits/restart.ts";
@@ -155,4 +156,41 @@ test("what cannot be evaluated fails closed", () => {
   assert.equal(privilegesIn(cib).sees("db"), true);
   assert.equal(privilegesIn(cib, { ...ANN, hasUnknownGroups: true }).sees("db"), false);
   assert.deepEqual(privilegesIn(cib, { name: "eve", groups: [] }).view(), element("cib"));
+});
+
+test("the role of a tag shows the state of a fence device, but neither its parameters nor its events", () => {
+  const device = `<primitive id="plug" class="stonith" type="fence_plug">
+    <instance_attributes id="plug-i"><nvpair id="plug-ip" name="ip" value="10.9.8.7"/></instance_attributes>
+    <meta_attributes id="plug-m"><nvpair id="plug-role" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
+  const history = '<lrm_resource id="plug"><lrm_rsc_op id="plug_last_0" operation="stop"/></lrm_resource>';
+  const text = formatXml(sampleCib())
+    .replace("</resources>", `${device}$&`)
+    .replace("</lrm_resources>", `${history}$&`);
+  const ann = privilegesIn(withTag(parseXml(text)));
+
+  assert.match(formatXml(ann.view()), /plug-role.*plug_last_0/s);
+  assert.doesNotMatch(formatXml(ann.view()), /plug-ip/);
+  assert.deepEqual([ann.sees("plug"), ann.operates("plug")], [false, false]);
+});
+
+test("an option whose value is hidden cannot be set a second time", () => {
+  const pair = (name: string) => `<nvpair id="new" name="${name}" value="81"/>`;
+  for (const hidden of ["web-port", "web-i"]) {
+    const ann = privilegesIn(cibForAnn('write xpath="/cib"', `deny reference="${hidden}"`));
+    const inNewSet = (name: string) => put(WEB, `<instance_attributes id="set">${pair(name)}</instance_attributes>`);
+    assert.ok("denied" in ann.judge([inNewSet("port")]));
+    assert.ok("edits" in ann.judge([inNewSet("root")]));
+    assert.ok("denied" in ann.judge([put(`${WEB}/instance_attributes=web-i`, pair("port"))]));
+  }
+});
+
+test("a reference to a hidden resource is no error of a changed view, but a new one to nothing is", () => {
+  const ann = privilegesIn(cibForAnn('write xpath="/cib"', 'deny reference="db"'));
+  const view = ann.markedView(ann.cib);
+  const errors = (changed: Element, running: Element) =>
+    validateChangedView(changed, running).flatMap(({ severity, id }) => (severity === "error" ? [id] : []));
+
+  assert.deepEqual(errors(view, view), []);
+  assert.deepEqual(errors(edited(view, [set("constraints/rsc_location=site-n1", { rsc: "x" })]), view), ["site-n1"]);
+  assert.ok(errors(view, ann.cib).includes("db-n1"));
 });
