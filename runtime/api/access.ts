@@ -18,6 +18,7 @@ export type Role = "readOnly" | "change";
 export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   status: "readOnly",
   overview: "readOnly",
+  membership: "readOnly",
   "cib-query": "readOnly",
   "cib-history": "readOnly",
   "cib-document": "readOnly",

@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
+import { membershipOf } from "../client/cluster/membership.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
 import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
@@ -111,6 +112,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       snapshot: host.stored,
     }),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
+    membership: async (_, caller) => membershipOf(await read.status({}, caller)),
     // Where ACLs apply to the caller, their gate answers.
     "acl-check": () => ({}),
     "cib-check": async ({ configuration, plugins: candidates }, caller) => ({

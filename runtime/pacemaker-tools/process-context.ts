@@ -3,14 +3,15 @@
 import { closeSync, ftruncateSync, openSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
+import { membershipOf } from "../client/cluster/membership.ts";
 import { createSession, queryReport, type Session, sendRequest } from "../client/session.ts";
+import { QUERY_TIMEOUT_MS } from "../client/timeouts.ts";
 import { readText, TextError } from "../compat/text.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
-import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded } from "../os/bounded-read.ts";
-import { errorText } from "../os/errors.ts";
+import { errorText, SystoleError } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { ATTRIBUTE_FEATURE_LEVEL } from "../services/attributes/requests.ts";
 import { cibFileOf, requireLocalAccess } from "./cib/environment.ts";
@@ -60,14 +61,16 @@ async function openSession(env: ToolIo["env"]): Promise<Session> {
 }
 
 async function localNode(session: Session): Promise<LocalNode> {
-  const report = await queryReport(session);
-  const { node, nodes, standing } = report;
-  const members = new Set(standing?.view.members.map(({ id }) => id));
+  const report = queryReport(session);
+  // A user without a role may still ask for the members.
+  const membership = await report.then(membershipOf, (error: unknown) => {
+    if (!(error instanceof SystoleError) || error.code !== "not-allowed") throw error;
+    return session.call("membership", {}, { timeoutMs: QUERY_TIMEOUT_MS });
+  });
+
   return {
-    name: node.name,
-    nodes: nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),
-    quorate: runsServices(standing),
-    report: async () => report,
+    ...membership,
+    report: () => report,
     pendingAttribute: () => undefined,
     setAttribute: async (target, name, value, dampeningMs, increment) => {
       const atomic = (session.hello.featureLevel ?? 0) >= ATTRIBUTE_FEATURE_LEVEL ? given({ increment }) : {};

@@ -32,6 +32,8 @@ const POLICIES: { readonly [Method in HandledMethod]: Policy<Method> } = {
     ...READS_ALL,
     otherwise: async (limited) => await runInSlices(stepsOfReport(await limitedStatus(limited, {}))),
   },
+  // Agents ask for it as the users of their services, which have no role.
+  membership: { allows: () => true, needs: "nothing" },
   "cib-query": {
     ...READS_ALL,
     otherwise: async ({ privileges, name, call }, { section }) => {

@@ -20,7 +20,7 @@ import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
-import { aclRefusal } from "./permission.ts";
+import { aclRefusal, aclWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
@@ -88,7 +88,8 @@ export class Change {
     const removals = [checkRemovals, checkRemoteNodes].flatMap((guard) => guard(cib, edited.cib, forceRemoval));
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
-    return { ...draft, after, warnings: [...warnings, ...checked, ...removals, ...(size ? [size] : [])] };
+    const added = [...checked, ...removals, ...(size ? [size] : []), ...aclWarnings(cib, after)];
+    return { ...draft, after, warnings: [...warnings, ...added] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

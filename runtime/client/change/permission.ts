@@ -1,5 +1,6 @@
-// Asks the node whether its ACLs would refuse a change. The client cannot tell, because the rules and what they protect may be hidden from it.
+// What ACLs mean for a change: whether they would refuse it, and who loses access if it enables them.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -8,10 +9,21 @@ import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Draft } from "./types.ts";
 
-/** Undefined if they allow it. */
+/** Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the client. */
 export async function aclRefusal(connection: Connection, { before, edits }: Draft): Promise<string | undefined> {
   if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < ACL_FEATURE_LEVEL) return undefined;
-  if (!isPartialView(before) && !propertiesOf(before, momentNow()).aclsEnforced) return undefined;
+  if (!isPartialView(before) && !isEnforced(before)) return undefined;
 
   return (await connection.call("acl-check", { edits }, { timeoutMs: QUERY_TIMEOUT_MS })).refusal;
+}
+
+export function aclWarnings(before: Element, after: Element): string[] {
+  if (!isEnforced(after) || isEnforced(before)) return [];
+  return [
+    'Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker\'s commands other than crm_node as another user fails until that user has a role ("systole docs acls").',
+  ];
+}
+
+function isEnforced(cib: Element): boolean {
+  return propertiesOf(cib, momentNow()).aclsEnforced;
 }

@@ -72,7 +72,9 @@ export function grantEdits(cib: Element, user: string, tag: string): EditResult 
     { edit: "put", parent: [...ACLS, stepOf(target)], element: element("role", { id: role.attributes["id"] }) },
   ];
 
-  const notes: string[] = [];
+  const notes = [
+    `To do so on a node, ${user} must also be a Unix user in the group systole-admin there. A console token needs no Unix user.`,
+  ];
   if (!propertiesOf(cib, lastWritten(cib)).aclsEnforced) {
     const command = commandLine("property", "set", "enable-acl", "true");
     notes.push(`ACLs are not enforced yet. After "${command}", users without a role have no access, except root.`);

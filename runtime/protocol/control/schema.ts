@@ -129,6 +129,18 @@ export const API = {
   status: { params: Type.Object({ pending: Type.Optional(Type.Boolean()) }, closed), result: statusSchema },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },
+  /** Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. Since feature level 6. */
+  membership: {
+    params: empty,
+    result: Type.Object(
+      {
+        name: Type.String(),
+        nodes: Type.Array(Type.Object({ id: count, name: Type.String(), member: Type.Boolean() }, closed)),
+        quorate: Type.Boolean(),
+      },
+      closed,
+    ),
+  },
   /** Returns the committed CIB, or one section of it. */
   "cib-query": {
     params: Type.Object(

@@ -6,8 +6,9 @@ import { ROLES } from "../../../runtime/api/access.ts";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
-import { listAcls, revokeRoles } from "../../../runtime/client/acls.ts";
+import { grantTag, listAcls, revokeRoles } from "../../../runtime/client/acls.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
+import { setProperty } from "../../../runtime/client/options.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
@@ -16,6 +17,7 @@ import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
+import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 import { cibForAnn, sampleCib } from "../model/acl/sample.ts";
@@ -106,6 +108,12 @@ test("the node asks for the vetoes that a user with a partial view cannot forese
   await assert.rejects(postponed, { code: "not-allowed", message: /it lags/ });
 });
 
+/** For a second socket of this node. */
+function serverOptions({ socket, events }: FakeNode) {
+  const hello = { version: "0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
+  return { path: `${socket}.acls`, hello, events, onError: () => {} };
+}
+
 /** A session of ann, whose requests pass the gate. */
 async function sessionOfAnn(t: TestContext, cib: Element): Promise<{ node: FakeNode; session: Session }> {
   const node = await FakeNode.start();
@@ -119,9 +127,8 @@ async function sessionOfAnn(t: TestContext, cib: Element): Promise<{ node: FakeN
       element: childNamed(node.cib, section ?? "") ?? node.cib,
     }),
   };
-  const hello = { version: "0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
-  const options = { path: `${node.socket}.ann`, hello, handlers, events: node.events, onError: () => {} };
-  const server = await openApiServer({ ...options, acls: new AclGate(node) });
+  const options = serverOptions(node);
+  const server = await openApiServer({ ...options, handlers, acls: new AclGate(node) });
   t.after(() => server.close());
 
   const connection = await connectApi(options.path);
@@ -157,4 +164,35 @@ test("a user who cannot read the roles is not told that there are none", async (
   const { session } = await sessionOfAnn(t, withTag(sampleCib()));
   await assert.rejects(listAcls(session), { code: "not-allowed" });
   await assert.rejects(revokeRoles(session, "ann").draft(), { message: /may hide/ });
+});
+
+test("a tool learns the members as a user without a role, and nothing else", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const [who, gate] = [identity("eve"), new AclGate({ cib: sampleCib() })];
+  const own: ApiHandlers = node.handlers();
+  const call: Call = (method, params) => own[method](params, who.caller);
+  const handlers: ApiHandlers = {
+    ...own,
+    status: (params) => gate.call(who, "status", params, call),
+    membership: (params) => gate.call(who, "membership", params, call),
+  };
+  const server = await openApiServer({ ...serverOptions(node), handlers });
+  t.after(() => server.close());
+
+  const env = { SYSTOLE_SOCKET: serverOptions(node).path };
+  const context = processContext("crm_node", { env, stdin: [], print: () => {}, printError: () => {} });
+  t.after(() => context.close());
+  const local = await context.localNode();
+  assert.deepEqual([local.name, local.quorate, local.nodes[0]], ["n1", true, { id: 1, name: "n1", member: true }]);
+  await assert.rejects(local.report(), { code: "not-allowed" });
+});
+
+test("enabling ACLs and granting a role say what else is needed", async (t) => {
+  const { node, session } = await sessionOfAnn(t, cibForAnn('write xpath="/cib"'));
+  assert.match((await grantTag(session, "bob", "shop").draft()).notes.join(), /systole-admin/);
+  assert.deepEqual((await setProperty(session, "batch-limit", "4").draft()).warnings, []);
+
+  node.cib = (await setProperty(session, "enable-acl", "false").draft()).after;
+  assert.match((await setProperty(session, "enable-acl", "true").draft()).warnings.join(), /An agent/);
 });

@@ -25,6 +25,7 @@ const handlers: ApiHandlers = {
   status: () => {
     throw new SystoleError("stopping", "not now");
   },
+  membership: () => ({ name: "n1", nodes: [], quorate: true }),
   overview: () => new Promise(() => {}),
   "cib-query": () => ({
     version: { adminEpoch: 0, epoch: 1, numUpdates: 2 },

@@ -9,6 +9,7 @@ import { fencingBoard } from "../../../runtime/api/fencing-board.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
+import { membershipOf } from "../../../runtime/client/cluster/membership.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
@@ -279,6 +280,7 @@ export class FakeNode {
   handlers(): ApiHandlers {
     return {
       status: () => this.editStatus(this.#status()),
+      membership: () => membershipOf(this.#status()),
       overview: () => this.editOverview(statusOfReport(this.#status())),
       "cib-query": () => ({ version: versionOf(this.cib), element: this.cib }),
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
