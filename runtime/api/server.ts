@@ -57,7 +57,7 @@ export interface ApiServerOptions {
   readonly hello: Omit<Hello, "push" | "api" | "featureLevel" | "checksChanges">;
   readonly handlers: ApiHandlers;
   readonly events: EventLog;
-  /** Redacts an event for read-only subscribers. Default: no redaction. */
+  /** Redacts an event for read-only subscribers, and those to whom ACLs apply. Default: no redaction. */
   readonly redactEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
   /** A request failed unexpectedly. The node keeps running: an error in a state machine never arrives here, because the driver exits the node. */
   readonly onError: (error: unknown, method: string) => void;
@@ -181,7 +181,7 @@ class Client implements EventListener, SlotHolder {
   #undispatched = 0;
   #changedTimer: NodeJS.Timeout | undefined;
   #stopListening: () => void = () => {};
-  #redactEvent: ApiServerOptions["redactEvent"];
+  #isReadOnlySubscriber = false;
   #caller: Caller | Promise<Caller>;
 
   constructor(socket: Socket, options: ApiServerOptions, { slots, throttle }: Shared, peer: Peer) {
@@ -281,9 +281,13 @@ class Client implements EventListener, SlotHolder {
     this.#onDrain();
   }
 
+  get #redactEvent(): ApiServerOptions["redactEvent"] {
+    return this.#isReadOnlySubscriber || this.#acls.limitsSubscriber ? this.#options.redactEvent : undefined;
+  }
+
   event(event: ClusterEvent): void {
     const push = (shown: ClusterEvent): void => this.#push({ push: "event", event: shown });
-    const show = (): unknown => (this.#redactEvent === undefined ? push(event) : this.#redactEvent(event).then(push));
+    const show = (): unknown => this.#redactEvent?.(event).then(push) ?? push(event);
     const failed = (error: unknown): void => this.#options.onError(error, "subscribe");
     this.#acls.ifVisible(event, show).catch(failed);
   }
@@ -444,7 +448,7 @@ class Client implements EventListener, SlotHolder {
 
   async #subscribe({ recent }: ApiParams<"subscribe">, caller: Caller): Promise<ApiResult<"subscribe">> {
     this.#stopListening();
-    this.#redactEvent = caller.role === "readOnly" ? this.#options.redactEvent : undefined;
+    this.#isReadOnlySubscriber = caller.role === "readOnly";
     if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
     const events = await this.#acls.visible(caller, this.#options.events.recent(recent));
     return { events: await Promise.all(events.map((event) => this.#redactEvent?.(event) ?? event)) };

@@ -38,6 +38,10 @@ export class AclSession {
     return shown;
   }
 
+  get limitsSubscriber(): boolean {
+    return this.#subscriber !== undefined && this.#gate?.appliesTo(this.#identityOf(this.#subscriber)) === true;
+  }
+
   /** Judged for each event, so that a revocation also reaches a subscriber. */
   async ifVisible(event: ClusterEvent, show: () => unknown): Promise<void> {
     if (this.#subscriber === undefined) return;

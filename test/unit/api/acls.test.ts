@@ -19,6 +19,7 @@ import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
+import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 import { cibForAnn, sampleCib } from "../model/acl/sample.ts";
 
@@ -128,7 +129,8 @@ async function sessionOfAnn(t: TestContext, cib: Element): Promise<{ node: FakeN
     }),
   };
   const options = serverOptions(node);
-  const server = await openApiServer({ ...options, handlers, acls: new AclGate(node) });
+  const redactEvent = async (event: ClusterEvent) => ({ ...event, text: event.text.replace("kiwi", "******") });
+  const server = await openApiServer({ ...options, handlers, acls: new AclGate(node), redactEvent });
   t.after(() => server.close());
 
   const connection = await connectApi(options.path);
@@ -195,4 +197,14 @@ test("enabling ACLs and granting a role say what else is needed", async (t) => {
 
   node.cib = (await setProperty(session, "enable-acl", "false").draft()).after;
   assert.match((await setProperty(session, "enable-acl", "true").draft()).warnings.join(), /An agent/);
+});
+
+test("a subscriber with the role of a tag gets events without secrets", async (t) => {
+  const { node, session } = await sessionOfAnn(t, withTag(sampleCib()));
+  node.events.add({ epochMs: 1, kind: "view", code: "view", text: "web: kiwi", severity: "info", resource: "web" });
+  const { events } = await session.call("subscribe", { recent: 10 });
+  assert.deepEqual(
+    events.map(({ text }) => text),
+    ["web: ******"],
+  );
 });
