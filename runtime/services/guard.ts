@@ -29,6 +29,7 @@ import { nodeState } from "./attributes/edits.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
+import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
 import { ISSUED_EPOCH, OWNER, remoteState, remoteStates } from "./remote/node-state.ts";
 
@@ -51,6 +52,9 @@ function guardConfiguration(
 ): Element | string {
   if (holdsServices(previous) && holdOf(next) !== undefined && !holdsServices(next))
     return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
+  const deletion = refusedDeletion(previous, next);
+  if (deletion !== undefined) return deletion;
+
   // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were listed.
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;

@@ -85,7 +85,7 @@ export class Change {
     const cycle = base === undefined ? newCycle(cib, edited.cib) : undefined;
     if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);
     const checked = (await check?.(cib, edited.cib)) ?? [];
-    const removals = [checkRemovals, checkRemoteNodes].flatMap((guard) => guard(cib, edited.cib, forceRemoval));
+    const removals = [...checkRemovals(cib, edited.cib, forceRemoval), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
     const added = [...checked, ...removals, ...(size ? [size] : []), ...aclWarnings(cib, after)];

@@ -1,10 +1,11 @@
 // Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence could.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { isConnected, isSeen, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused } from "../../os/errors.ts";
+import { refusedDeletion } from "../../services/remote/deletion.ts";
 import { activeServices, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
 
 /** The services of remote nodes that are unmanaged, or out of reach. */
@@ -25,27 +26,28 @@ export function formatHeld(held: LeftRunning): string {
 
 /**
  * Returns the warnings for a change that ends the maintenance of a disconnected node.
- * @throws SystoleError `unmanaged` if the fence would be certain, unless `force` is true.
+ * @throws SystoleError `unmanaged` if its fence would be certain, and `protected` for a deletion that no stop beforehand would allow.
  */
-export function checkRemoteNodes(before: Element, after: Element, force: boolean | undefined): string[] {
+export function checkRemoteNodes(before: Element, after: Element): string[] {
   const held = heldOnRemoteNodes(before);
-  if (held.length === 0) return [];
+  const isStuck = (name: string) => !isSeen(before, name) || held.some(({ node }) => node === name);
+  const deletesStuck = [...remoteNodes(before).keys()].some((name) => !remoteNodes(after).has(name) && isStuck(name));
+  const refusal = deletesStuck ? refusedDeletion(before, after) : undefined;
+  if (refusal !== undefined) throw refused("protected", refusal);
 
   const isUnmanagedIn = (cib: Element, name: string) => leftRunning(cib).some(({ node }) => node === name);
-  const removed = held.filter(({ node }) => !remoteNodes(after).has(node));
   const released = held.filter(
     ({ node }) => !isConnected(before, node) && isUnmanagedIn(before, node) && !isUnmanagedIn(after, node),
   );
+  if (released.length === 0) return [];
 
-  const resources = released.length === 0 ? [] : clusterStatus(after).resources;
-  const disabled = released.filter(({ node }) => resources.some(({ id, disabled }) => id === node && disabled));
-  const [doomed] = [...removed, ...disabled];
-  if (doomed !== undefined && force !== true) {
-    const start = removed.includes(doomed) ? "" : ` To connect it: ${commandLine("resource", "start", doomed.node)}`;
-    throw refused("unmanaged", `Nothing was changed. ${formatHeld(doomed)}${start}`);
+  const { resources } = clusterStatus(after);
+  const doomed = released.find(({ node }) => resources.some(({ id, disabled }) => id === node && disabled));
+  if (doomed !== undefined) {
+    const start = commandLine("resource", "start", doomed.node);
+    throw refused("unmanaged", `Nothing was changed. ${formatHeld(doomed)} To connect it: ${start}`);
   }
-
-  return [...new Set([...removed, ...released])].map(
+  return released.map(
     (one) => `Still running: ${leftRunningText([one])}. That node is fenced unless a member can connect to it.`,
   );
 }

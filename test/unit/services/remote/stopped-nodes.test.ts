@@ -104,10 +104,10 @@ test("after a restart of all members in maintenance, its service is unknown, not
 
 test("a change that would get a node with services fenced is refused", () => {
   const cluster = running();
-  const check = (edit: CibEdit, force?: boolean) => {
+  const check = (edit: CibEdit) => {
     const edited = applyEdits(cibOf(cluster), [edit]);
     assert.ok(edited.ok);
-    return checkRemoteNodes(cibOf(cluster), edited.cib, force);
+    return checkRemoteNodes(cibOf(cluster), edited.cib);
   };
   const deletion: CibEdit = { edit: "delete", path: R1 };
   assert.deepEqual(check(deletion), []);
@@ -119,8 +119,34 @@ test("a change that would get a node with services fenced is refused", () => {
   change(cluster, [role("Stopped")]);
   assert.deepEqual([cluster.owner, cluster.where("web")], [undefined, ["r1"]]);
 
-  assert.throws(() => check(deletion), { code: "unmanaged" });
+  assert.throws(() => check(deletion), { code: "protected" });
   assert.throws(() => check(inMaintenance("false")), { code: "unmanaged" });
-  assert.equal(check(deletion, true).length, 1);
   assert.deepEqual(check(role("Started")), []);
+});
+
+test("no client can delete a node that may run services", () => {
+  const cluster = running();
+  const deleteNode = (): string | undefined => {
+    const id = `delete-${cluster.nowMs}`;
+    const location = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "web-r1" }];
+    change(
+      cluster,
+      [
+        { edit: "delete", path: R1 },
+        { edit: "delete", path: location },
+      ],
+      id,
+    );
+    return cluster.answers.get(id)?.outcome;
+  };
+  assert.equal(deleteNode(), "refused");
+
+  change(cluster, [maintenance("true")]);
+  restartMembers(cluster);
+  assert.equal(deleteNode(), "refused");
+
+  change(cluster, [maintenance("false")]);
+  change(cluster, [role("Stopped")]);
+  assert.equal(deleteNode(), "done");
+  assert.deepEqual([cluster.doubles, fences(cluster)], [[], 0]);
 });
