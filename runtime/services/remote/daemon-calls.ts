@@ -23,13 +23,14 @@ interface Call {
   /** The present owner's id for it. Undefined for a call of a former owner. */
   ownerId: number | undefined;
   outcome: AgentOutcome | undefined;
+  isAborted?: true;
 }
 
 export class DaemonCalls {
   readonly #deps: DaemonCallsDeps;
   /** By the daemon's id. */
   readonly #running = new Map<number, Call>();
-  /** They wait for a former owner's call of the same resource. */
+  /** They wait for a call of the same resource that no owner waits for: a former owner's, or an aborted one. */
   #waiting: Call[] = [];
   /** By resource. An executor has one call at a time for each, so only the last can be repeated. */
   readonly #ended = new Map<string, Call>();
@@ -122,8 +123,10 @@ export class DaemonCalls {
   }
 
   #startWaiting(): void {
-    const inherited = [...this.#running.values()].filter(({ ownerId }) => ownerId === undefined);
-    const busy = new Set(inherited.map(({ call }) => call.resource.id));
+    const abandoned = [...this.#running.values()].filter(
+      ({ ownerId, isAborted }) => ownerId === undefined || isAborted,
+    );
+    const busy = new Set(abandoned.map(({ call }) => call.resource.id));
     const ready = this.#waiting.filter(({ call }) => !busy.has(call.resource.id));
     this.#waiting = this.#waiting.filter(({ call }) => busy.has(call.resource.id));
 
@@ -147,8 +150,9 @@ export class DaemonCalls {
     this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
   }
 
-  #abort({ call }: Call, why: string): void {
-    this.#deps.perform({ type: "plugin-abort", kind: "resource-agent", id: call.id, why });
+  #abort(running: Call, why: string): void {
+    running.isAborted = true;
+    this.#deps.perform({ type: "plugin-abort", kind: "resource-agent", id: running.call.id, why });
   }
 
   #find(ownerId: number): Call | undefined {

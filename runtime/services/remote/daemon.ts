@@ -218,6 +218,8 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
     link.pingedMs = nowMs;
     this.#send({ type: "ping" });
+    // The coordinator forgets the request if it records an attach after it.
+    if (this.#shutdown?.keepsServices === false) this.#send({ type: "leaving" });
   }
 
   #considerExit(nowMs: number): void {

@@ -6,6 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
 import { promiseOfNode } from "../../model/watchdog.ts";
+import { transientAttribute } from "../attributes/edits.ts";
 import type { AgentCall } from "../calls.ts";
 import { historyOf } from "../controller/status/history.ts";
 import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
@@ -263,6 +264,7 @@ export class RemoteSession {
     // If its connection is in maintenance too, no detach will follow.
     if (remoteState(this.#deps.cib(), remote)?.attributes["node_in_maintenance"] === "1")
       this.#link.send({ type: "keep-services" });
+    if (transientAttribute(this.#deps.cib(), remote, "shutdown") !== undefined) return;
 
     const value = `${Math.floor((this.#nowMs + this.#deps.epochOffsetMs()) / 1000)}`;
     this.#deps.emit({ type: "attribute", remote, name: "shutdown", value, dampeningMs: 0 });

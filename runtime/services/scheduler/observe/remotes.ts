@@ -5,6 +5,7 @@ import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasEpoch, stillResponds } from "./queries.ts";
+import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
 export interface LinkDraft {
@@ -64,6 +65,22 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
 
   const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
   if (isConnected(link) && !isCutOff) node.presence = "online";
+}
+
+/** The services of a guest in maintenance are not stopped, so its machine must not be stopped under them, unless it is to be fenced. */
+export function freezeHostsInMaintenance(
+  { distrusted }: Survey,
+  links: ReadonlyMap<NodeDraft, LinkDraft>,
+  instances: readonly Instance[],
+): void {
+  for (const [node, { host }] of links) {
+    if (host === undefined || !node.maintenance || !hasEpoch(node) || distrusted.has(node)) continue;
+
+    const isHealthy =
+      host.active.length > 0 && !hasFailed(host) && !host.active.some((fact) => distrusted.has(fact.node));
+    const isBusy = instances.some(({ active }) => active.some((fact) => fact.node === node));
+    if (isHealthy && isBusy && !host.removed) host.frozen ??= "unmanaged";
+  }
 }
 
 /** It has failed, or is barred from every node. */

@@ -3,7 +3,7 @@
 // A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
 
 import { NONE } from "../../../kernel/objects.ts";
-import { factOn, sharedFactOn } from "../observe/queries.ts";
+import { factOn, hasEpoch, sharedFactOn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
 import type { Context } from "./context.ts";
@@ -38,6 +38,10 @@ function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): v
   for (const fence of fences) {
     const link = fence.implied === undefined ? undefined : links.get(fence.node);
     if (link === undefined) continue;
+
+    // After a cleanup, a machine that runs looks stopped until it is probed.
+    if (link.host?.active.length === 0 && hasEpoch(fence.node))
+      draft.link(agenda.choresOf(link.host, "probe"), [fence], "host");
 
     const hostStops = link.host === undefined ? NONE : agenda.stepsOf(link.host, "stop");
     for (const stop of hostStops.length > 0 ? hostStops : agenda.stepsOf(link.connection, "stop")) {
