@@ -1,6 +1,7 @@
 // Violation: a node leaves cleanly while it still runs a resource that it has handled, or that ran when its incarnation began. The others will start it without
 // a fence. (A late start by a call of an earlier incarnation does not count.) In maintenance nothing is stopped, and the status records what stays.
 
+import { remoteNodes } from "../../../runtime/model/cib/remote-nodes.ts";
 import { CLONED, singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { PROMOTABLE, serviceOf } from "../resources/definitions.ts";
@@ -18,11 +19,16 @@ export class LeftWhileActive implements Checker {
 
   /** Nodes that were in maintenance by the last CIB they knew. */
   readonly #unmanaged = new Set<NodeFacts>();
+  /** The machines of the guests that each node knows to be in maintenance. */
+  readonly #heldMachines = new Map<NodeFacts, ReadonlySet<string>>();
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "cib") {
       if (isUnmanaged(seen.cib, seen.node)) this.#unmanaged.add(seen.node);
       else this.#unmanaged.delete(seen.node);
+
+      const guests = [...remoteNodes(seen.cib).values()].filter(({ name }) => isUnmanaged(seen.cib, { id: name }));
+      this.#heldMachines.set(seen.node, new Set(guests.flatMap(({ host }) => host ?? [])));
     }
     if (seen.seen === "started") this.#found.set(seen.node, new Set(seen.node.active()));
     if (seen.seen === "resource" && seen.state === "stopped") this.#found.get(seen.node)?.delete(seen.resource);
@@ -35,6 +41,7 @@ export class LeftWhileActive implements Checker {
       const isHandled = this.#handled.has(`${seen.node.name} ${seen.incarnation} ${resource}`);
       // All copies of a deleted clone stay while one of them is in maintenance.
       const isHeld = [...this.#unmanaged].some((other) => other.state(resource) !== "stopped");
+      if (this.#heldMachines.get(seen.node)?.has(resource) === true) return false;
       return known.has(resource) && !isHeld && (isHandled || found?.has(resource) === true);
     });
     return active.length === 0 ? undefined : `${seen.node.name} left while it ran ${active.join(", ")}`;

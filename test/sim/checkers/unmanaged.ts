@@ -4,7 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel
 import type { NodeFacts } from "../observations.ts";
 
 /** The cluster or this node is in maintenance. `stop --keep-services` sets the node's attribute in the status. */
-export function isUnmanaged(cib: Element, { id }: NodeFacts): boolean {
+export function isUnmanaged(cib: Element, { id }: { readonly id: NodeFacts["id"] | string }): boolean {
   const configuration = childNamed(cib, "configuration");
   const state = childNamed(childNamed(cib, "status"), "node_state", `${id}`);
   const owners = [

@@ -114,7 +114,7 @@ function leftRunning(cib: Element, configuration: Configuration, id: string): re
   return isGoing ? activeResources(cib, id) : unmanagedServices(cib, configuration, id);
 }
 
-const skipsProbes = cachedPerConfiguration((configuration) => {
+export const skipsProbes = cachedPerConfiguration((configuration) => {
   const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
   const hasNever = locations.some(({ attributes }) => attributes[DISCOVERY] === "never");
   return hasNever || !propertiesIn(configuration).startupProbes;

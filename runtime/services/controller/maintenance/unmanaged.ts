@@ -4,6 +4,7 @@ import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../../../model/cib/configuration.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
+import { remoteNodesIn } from "../../../model/cib/remote-nodes.ts";
 import { baseId, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
 import { nodeState } from "../../attributes/edits.ts";
@@ -18,10 +19,24 @@ const unmanagedIds = cachedPerConfiguration((configuration): ReadonlySet<string>
   return new Set(unmanaged.map(({ id }) => id));
 });
 
-/** Services that are active on a node and in maintenance (of the cluster, the node or their own) or have is-managed=false. */
+const guestsByHost = cachedPerConfiguration((configuration): ReadonlyMap<string, string> => {
+  const nodes = [...remoteNodesIn(configuration).values()];
+  return new Map(nodes.flatMap(({ name, host }) => (host === undefined ? [] : [[host, name]])));
+});
+
+/** Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have is-managed=false. */
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
-  const ofNode = nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance");
-  if (propertiesIn(configuration).maintenance || isTrue(ofNode)) return activeResources(cib, nodeId);
-  const ids = unmanagedIds(configuration);
-  return ids.size === 0 ? [] : activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)));
+  if (propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId))
+    return activeResources(cib, nodeId);
+
+  const [ids, guests] = [unmanagedIds(configuration), guestsByHost(configuration)];
+  if (ids.size === 0 && guests.size === 0) return [];
+
+  const isBusy = (guest: string | undefined): boolean =>
+    guest !== undefined && isInMaintenance(cib, configuration, guest) && activeResources(cib, guest).length > 0;
+  return activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)) || isBusy(guests.get(resource)));
+}
+
+function isInMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {
+  return isTrue(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance"));
 }

@@ -13,6 +13,7 @@ import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { isTrue, sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../attributes/edits.ts";
 import { isFailure, isRecurring } from "../../executor/history.ts";
+import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../operation.ts";
 import type { RemoteReport, Session } from "../../remote/messages.ts";
 import {
@@ -255,10 +256,20 @@ export function recordConnectionResult(result: OperationResult, before: Element,
   const state = remoteState(context.writer.working, resource.id);
   if (action === "start" && isFailure(result) && state !== undefined && isUnused(state))
     awaitDaemon(resource.id, `${resource.id} is not reachable`, context);
+  if (owner?.member !== result.node && isSessionGone(result, before))
+    cleanUp({ resource: resource.id, node: nodeName(context.config, result.node) }, context, () => {});
   if (owner?.member !== result.node || owner.incarnation !== result.incarnation) return;
 
   if (action === "stop" && !isFailure(result)) recordStop(resource.id, owner.epoch, context);
   else if (action === "monitor" && intervalMs > 0) recordMonitor(result, before, context);
+}
+
+/** The member has handed the node over to one that was lost at once. That says nothing about the node, which the scheduler would fence. */
+function isSessionGone(result: OperationResult, before: Element): boolean {
+  const { action, intervalMs, resource } = result.operation;
+  const history = historyOf(before, `${result.node}`, resource.id);
+  const hasFailedBefore = childNamed(history, "lrm_rsc_op", `${resource.id}_last_failure_0`) !== undefined;
+  return action === "monitor" && intervalMs > 0 && result.rc === OCF_NOT_RUNNING && !hasFailedBefore;
 }
 
 /** The scheduler would fence the node, although its owner still has it. So this counts as a failed start on the target, and the source is probed again. */

@@ -34,7 +34,7 @@ import { OperationSync } from "./operation-sync.ts";
 import { isProbe, operationOf } from "./operations.ts";
 import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
 import { PlannedFences } from "./planned-fences.ts";
-import { Probes } from "./probes.ts";
+import { isFirstConnection, Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { writeResult } from "./write-result.ts";
 
@@ -77,7 +77,7 @@ export class TransitionEngine {
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
     };
     this.#held.clear();
-    const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
+    const hasProbes = graph.synapses.some(({ action }) => isProbe(action) || isFirstConnection(action, context));
     const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
     if (hasOld || hasProbes) this.#related = new Related(context.writer.working);
     this.#probes = hasProbes ? new Probes(this.run, this.#related, context) : undefined;

@@ -5,9 +5,12 @@
 // that seems free. The probe of a deleted service holds back every activation, because any resource may have replaced it.
 
 import { propertiesIn } from "../../../model/cib/properties.ts";
+import { isSeen } from "../../../model/cib/remote-nodes.ts";
 import { DELETED_PROBE } from "../../calls.ts";
+import { isConnection } from "../../remote/messages.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
+import { skipsProbes } from "../maintenance/kept-services.ts";
 import type { Related } from "../planning/related.ts";
 import { isProbe, metaOf } from "./operations.ts";
 import type { TransitionRun } from "./run.ts";
@@ -19,6 +22,11 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
   const ids = lists.get(key);
   if (ids === undefined) lists.set(key, [id]);
   else ids.push(id);
+}
+
+export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
+  if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
+  return skipsProbes(configurationOf(context)) && !isSeen(context.writer.working, primitive.id);
 }
 
 export class Probes {
@@ -34,12 +42,15 @@ export class Probes {
   readonly #ofDeleted: number[] = [];
   /** By resource. */
   readonly #onRemotes = new Map<string, number[]>();
+  /** Where probes are disabled: the starts of connections whose nodes have yet to report their start records. */
+  readonly #firstConnections: number[] = [];
 
   constructor(run: TransitionRun, related: Related, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
     this.#run = run;
     this.#related = related;
     for (const { action, inputs } of run.graph.synapses) {
+      if (isFirstConnection(action, context)) this.#firstConnections.push(action.id);
       if (!isProbe(action)) continue;
       if (inputs.some((id) => run.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
       addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
@@ -57,8 +68,11 @@ export class Probes {
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 
-  /** True if a probe on a remote node waits for its connection, and may yet find a promoted copy. One that waits for this promotion does not count. */
+  /** True if a remote node that is about to be connected may have an active or a promoted copy. What the connection waits for does not wait in turn. */
   awaitConnection({ id, operation, primitive }: GraphAction): boolean {
+    const isService = primitive !== undefined && primitive.class !== "stonith" && !isConnection(primitive);
+    const first = this.#firstConnections.filter((one) => this.#run.isOpen(one) || this.#run.stateOf(one) === "waiting");
+    if (isService && first.length > 0 && !first.some((start) => this.#run.dependsOn(start, id))) return true;
     if (operation !== "promote") return false;
 
     const probes = this.#onRemotes.get(primitive?.id ?? "")?.filter((probe) => this.#run.stateOf(probe) === "waiting");
