@@ -51,6 +51,8 @@ export type LeaseMessage = { readonly callId: number; readonly viewNumber: numbe
   | { readonly type: "lease-withheld" }
 );
 
-export function isConnection({ class: agentClass, provider, type }: ResourceIdentity): boolean {
+type Agent = { readonly [Part in "class" | "provider" | "type"]?: string | undefined };
+
+export function isConnection({ class: agentClass, provider, type }: Agent): boolean {
   return agentClass === "ocf" && provider === "pacemaker" && type === "remote";
 }
