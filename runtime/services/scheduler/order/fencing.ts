@@ -40,8 +40,11 @@ function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): v
     if (link === undefined) continue;
 
     // After a cleanup, a machine that runs looks stopped until it is probed.
-    if (link.host?.active.length === 0 && hasEpoch(fence.node))
-      draft.link(agenda.choresOf(link.host, "probe"), [fence], "host");
+    if (link.host?.active.length === 0 && hasEpoch(fence.node)) {
+      // A probe that needs a new connection could close a cycle.
+      const probes = agenda.choresOf(link.host, "probe").filter(({ node }) => node.presence === "online");
+      draft.link(probes, [fence], "host");
+    }
 
     const hostStops = link.host === undefined ? NONE : agenda.stepsOf(link.host, "stop");
     for (const stop of hostStops.length > 0 ? hostStops : agenda.stepsOf(link.connection, "stop")) {
