@@ -179,7 +179,11 @@ export function calledTimeouts(
 ): Readonly<Record<string, string>> {
   const called = ["start", "stop", "monitor", "migrate_to", "migrate_from"];
   if (clone === "promotable") called.push("promote", "demote");
-  return Object.fromEntries(Object.entries(timeouts).filter(([name]) => called.includes(name)));
+
+  // A plugin advises one timeout for both steps.
+  const { migrate } = timeouts;
+  const all = migrate === undefined ? timeouts : { ...timeouts, migrate_to: migrate, migrate_from: migrate };
+  return Object.fromEntries(Object.entries(all).filter(([name]) => called.includes(name)));
 }
 
 interface Placed {

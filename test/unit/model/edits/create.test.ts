@@ -38,6 +38,12 @@ const NEW: NewResource = {
 const refusal = (result: EditResult): string => ("refused" in result ? result.refused : `done: ${result.summary}`);
 
 describe("a new resource", () => {
+  test("gets a plugin's timeout for both steps of a migration", () => {
+    const xml = formatXml(after(CIB, createEdits(CIB, { ...NEW, timeouts: { migrate: "10min" } })));
+    for (const step of ["migrate_to", "migrate_from"])
+      assert.match(xml, new RegExp(`name="${step}"[^>]* timeout="10min"`));
+  });
+
   test("keeps values verbatim, and gets unique ids", () => {
     const value = "a=b \"<&'\n\té  ";
     const params = [["x y", value] as const, ["x.y", "2"] as const];
