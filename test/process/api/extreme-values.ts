@@ -3,11 +3,15 @@
 import fc from "fast-check";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { isRecord } from "../../../runtime/kernel/objects.ts";
+import { API_LIMITS } from "../../../runtime/protocol/control/schema.ts";
 
 /** Texts that are hard for file systems, regular expressions and objects with a prototype. */
 const UNITS = ["a", "a-", "pass", "../", "/", "-H", " ", "\u0000", "\ud800", "ü", "%", "*", "1", "x://", ":"];
 const WORDS = ["app", "dummy", "constructor", "__proto__", "toString", "..", "fence_dummy", "systole:watchdog"];
 const PREFIXES = ["", "", "ocf:heartbeat:", "ocf:systole:", "systole:", "fence_", "stonith:fence_"];
+
+/** A request above the limit ends its connection, and so would test nothing further. */
+const MAX_LIST_BYTES = API_LIMITS.requestBytes / 4;
 
 function texts(minLength: number, maxLength: number): fc.Arbitrary<string> {
   const lengths = fc.constantFrom(minLength, maxLength, Math.min(maxLength, 255), Math.min(maxLength, 256));
@@ -76,7 +80,10 @@ export function extremeValues(schema: unknown): fc.Arbitrary<unknown> {
     }
     case "array": {
       const lengths = fc.constantFrom(bound(schema, "minItems", 0), bound(schema, "maxItems", 10_000));
-      return fc.tuple(lengths, extremeValues(items)).map(([length, item]) => many(length, () => item));
+      return fc.tuple(lengths, extremeValues(items)).map(([length, item]) => {
+        const fitting = Math.ceil(MAX_LIST_BYTES / Buffer.byteLength(JSON.stringify(item)));
+        return many(Math.min(length, fitting), () => item);
+      });
     }
     case "string":
       return texts(bound(schema, "minLength", 0), bound(schema, "maxLength", 1_000_000));
