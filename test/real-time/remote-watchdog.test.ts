@@ -43,7 +43,7 @@ test("a remote node is fenced by its watchdog", { skip: requires("namespaces") }
   await eventually(async () => promiseOfNode(await cib(), "r1") !== undefined, "r1 announces its watchdog");
   await cluster.runs(n1, "app", (on) => on === "r1");
 
-  await t.test("it keeps its service while its owner is fenced, which takes longer than the lease", async () => {
+  await t.test("it keeps its service when its owner is lost", async () => {
     const since = cluster.watch.events.length;
     assert.equal(ownerOf(await cib(), "r1")?.member, 2);
     await cluster.powerOff(cluster.node("n2"));
