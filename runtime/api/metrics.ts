@@ -3,10 +3,9 @@
 import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";
 import { remoteNodes } from "../model/cib/remote-nodes.ts";
+import { isDisabledNode, isLeaf, isRemote } from "../model/status/kinds.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
-import { isDisabledNode, isRemote } from "../model/status/remote-nodes.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
-import { isLeaf } from "../model/status/resources.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";

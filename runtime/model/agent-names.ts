@@ -42,3 +42,6 @@ export function shortName({ class: kind, provider, type = "" }: AgentAttributes)
   const isSame = parsed["class"] === kind && parsed["provider"] === provider && parsed["type"] === type;
   return isSame && name !== "" ? name : undefined;
 }
+
+/** The built-in agent of the connection to a remote node. */
+export const REMOTE_AGENT = "ocf:pacemaker:remote";

@@ -19,8 +19,8 @@ import {
   type StyledText,
   transitionText,
 } from "../../model/status/format.ts";
+import { isConnection, isRemote } from "../../model/status/kinds.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
-import { isConnection, isRemote } from "../../model/status/remote-nodes.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";

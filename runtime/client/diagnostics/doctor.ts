@@ -3,9 +3,9 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { findingsOf, outageFindings } from "../../model/status/check.ts";
+import { isRemote } from "../../model/status/kinds.ts";
 import { nodeProblems } from "../../model/status/problems/nodes.ts";
 import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
-import { isRemote } from "../../model/status/remote-nodes.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";

@@ -3,8 +3,9 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { isMemberEntry, memberEntries, REMOTE_AGENT, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { isMemberEntry, memberEntries, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
 import { deleteEdits } from "../../model/edits/remove.ts";

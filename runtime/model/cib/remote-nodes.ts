@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { flatMap } from "../../kernel/objects.ts";
+import { REMOTE_AGENT } from "../agent-names.ts";
 import { isTrue } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
@@ -10,7 +11,6 @@ import { engineOf, replicaHosts } from "./replicas.ts";
 import { agentOf, type ConfiguredResource, primitivesOf, readParameters, readResource } from "./resources.ts";
 import { configuredNodes } from "./sections.ts";
 
-export const REMOTE_AGENT = "ocf:pacemaker:remote";
 export const DEFAULT_REMOTE_PORT = 3121;
 
 export interface RemoteNode {

@@ -1,11 +1,11 @@
 // Which resources a node checks with their preflight, and what it knows of them from the CIB.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { REMOTE_AGENT } from "../agent-names.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
-import { REMOTE_AGENT } from "../cib/remote-nodes.ts";
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { configuredNodes } from "../cib/sections.ts";
 import { locatedResources } from "../dependencies.ts";

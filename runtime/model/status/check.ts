@@ -1,9 +1,8 @@
 // `systole status --check`: reduces the status to a health level and its findings, for monitoring systems.
 
 import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./format.ts";
-import { isConnection, isDisabledNode, isRemote } from "./remote-nodes.ts";
+import { isConnection, isDisabledNode, isLeaf, isRemote } from "./kinds.ts";
 import { degradations, degradationText } from "./reports.ts";
-import { isLeaf } from "./resources.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */

@@ -5,8 +5,8 @@ import { UNFENCED_PAIR, UNFENCED_REMARK } from "../two-nodes.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
+import { isLeaf } from "./kinds.ts";
 import { isDegraded } from "./reports.ts";
-import { isLeaf } from "./resources.ts";
 import type {
   Activity,
   ClusterStatus,

@@ -1,7 +1,7 @@
 // Summarizes the cluster's health in one line and a few counts.
 
+import { isLeaf } from "./kinds.ts";
 import type { Problem } from "./problems/problem.ts";
-import { isLeaf } from "./resources.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
 import type { ResourceWord, States } from "./states.ts";
 

@@ -2,13 +2,13 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
-import { REMOTE_AGENT, type RemoteNode } from "../cib/remote-nodes.ts";
+import type { RemoteNode } from "../cib/remote-nodes.ts";
 import { awaitsKey } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
 import { INCARNATION, type NodeFacts } from "./nodes.ts";
-import type { ConnectionStatus, NodeState, NodeStatus, ResourceStatus } from "./schema.ts";
+import type { ConnectionStatus, NodeState } from "./schema.ts";
 
 export interface RemoteContext {
   readonly remotes: ReadonlyMap<string, RemoteNode>;
@@ -39,20 +39,6 @@ const RECONNECTING: Verdict = {
 
 /** A guest's machine may run on a remote node, and a bundle's container on either. */
 const HOSTS_FIRST = ["remote", "guest", "bundle"];
-
-export function isRemote({ kind }: Pick<NodeStatus, "kind">): boolean {
-  return kind === "remote" || kind === "guest";
-}
-
-/** A connection is no service: its state is that of its node. */
-export function isConnection({ agent, orphan }: ResourceStatus): boolean {
-  return agent === REMOTE_AGENT && !orphan;
-}
-
-/** An operator has stopped or deleted its connection or its host. */
-export function isDisabledNode({ connection }: NodeStatus): boolean {
-  return connection?.state === "disabled" || connection?.state === "deleted";
-}
 
 /** The members must be judged already. The histories of the nodes that are offline are dropped. */
 export function withRemoteStates(

@@ -33,11 +33,6 @@ export function isPromotable({ config, meta }: ConfiguredResource): boolean {
   return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
 }
 
-/** Its own activities tell whether it serves: a primitive, or a bundle that has none inside. */
-export function isLeaf({ kind, members }: Pick<ResourceStatus, "kind" | "members">): boolean {
-  return kind === "primitive" || (kind === "bundle" && members.length === 0);
-}
-
 export function topOf(resource: ConfiguredResource): ConfiguredResource {
   return resource.parent === undefined ? resource : topOf(resource.parent);
 }

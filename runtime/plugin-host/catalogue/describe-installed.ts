@@ -2,7 +2,7 @@
 
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
-import { REMOTE_AGENT } from "../../model/cib/remote-nodes.ts";
+import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { PLUG_PARAMETERS } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { fenceAgentRefusal } from "../classes/installed-fence-agents.ts";

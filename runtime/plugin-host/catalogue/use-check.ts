@@ -3,10 +3,9 @@
 import { renamesOf } from "../../../sdk/parameters.ts";
 import type { AgentMetadata } from "../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { serviceNameProblem } from "../../model/agent-names.ts";
+import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { parametersByNode } from "../../model/cib/node-attributes.ts";
-import { REMOTE_AGENT } from "../../model/cib/remote-nodes.ts";
 import { agentOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../model/clone-requirements.ts";
 import { didYouMean } from "../../model/nearest.ts";

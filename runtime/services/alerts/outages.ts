@@ -8,7 +8,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { Configured } from "../../model/status/configured.ts";
-import { isLeaf } from "../../model/status/resources.ts";
+import { isLeaf } from "../../model/status/kinds.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";

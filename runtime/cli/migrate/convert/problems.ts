@@ -3,7 +3,7 @@
 import { findNodeState } from "../../../compat/simulate/status-edit.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { ruleOf } from "../../../model/acl/rules.ts";
-import { REMOTE_AGENT } from "../../../model/cib/remote-nodes.ts";
+import { REMOTE_AGENT } from "../../../model/agent-names.ts";
 import { agentOf, type ConfiguredResource } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { isTrue } from "../../../model/values/text.ts";

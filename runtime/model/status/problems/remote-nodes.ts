@@ -2,7 +2,7 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
-import { isDisabledNode } from "../remote-nodes.ts";
+import { isDisabledNode } from "../kinds.ts";
 import type { ClusterStatus, ConnectionStatus, NodeStatus } from "../schema.ts";
 import { type Problem, sentence } from "./problem.ts";
 

@@ -1,0 +1,23 @@
+// Tells the kinds of nodes and resources in a status apart. It reads no CIB, so that `systole status` loads little.
+
+import { REMOTE_AGENT } from "../agent-names.ts";
+import type { NodeStatus, ResourceStatus } from "./schema.ts";
+
+export function isRemote({ kind }: Pick<NodeStatus, "kind">): boolean {
+  return kind === "remote" || kind === "guest";
+}
+
+/** A connection is no service: its state is that of its node. */
+export function isConnection({ agent, orphan }: ResourceStatus): boolean {
+  return agent === REMOTE_AGENT && !orphan;
+}
+
+/** An operator has stopped or deleted its connection or its host. */
+export function isDisabledNode({ connection }: NodeStatus): boolean {
+  return connection?.state === "disabled" || connection?.state === "deleted";
+}
+
+/** Its own activities tell whether it serves: a primitive, or a bundle that has none inside. */
+export function isLeaf({ kind, members }: Pick<ResourceStatus, "kind" | "members">): boolean {
+  return kind === "primitive" || (kind === "bundle" && members.length === 0);
+}
