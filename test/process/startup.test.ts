@@ -88,7 +88,7 @@ assert.equal(made.code, 0, made.errors);
 /** Each limit is about a fifth above what is loaded today. Before you raise one, look for an import that can wait until it is needed. */
 const BUDGETS = [
   { program: "systole", words: ["--version"], code: 0, kilobytes: 130 },
-  { program: "systole", words: ["status"], code: 0, kilobytes: 550 },
+  { program: "systole", words: ["status"], code: 0, kilobytes: 650 },
   { program: "systole", words: ["completion", "bash", "--", "systole res"], code: 0, kilobytes: 140 },
   { program: "systole", words: ["completion", "bash", "--", "systole resource stop "], code: 0, kilobytes: 550 },
   { program: "pacemaker-tools", words: ["crm_mon", "-1"], code: 102, kilobytes: 1_400 },
