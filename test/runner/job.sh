@@ -14,6 +14,10 @@ if [ "$mode" = isolated ]; then
     mkdir -p "$directory"
     mount -t tmpfs -o mode=755 tmpfs "$directory"
   done
+  # Some OCF agents run `su - root`. What the profile does on this machine, and how long it takes, is unknown.
+  for profile in ~root/.bash_profile ~root/.bash_login ~root/.profile; do
+    if [ -f "$profile" ]; then mount --bind /dev/null "$profile"; fi
+  done
 elif [ "$mode" = background ]; then
   # The kernel shares CPU time between sessions first, and each job has its own.
   if [ -w /proc/self/autogroup ]; then echo 19 >/proc/self/autogroup || true; fi
