@@ -15,7 +15,8 @@ import { OperationLists } from "../../runtime/services/controller/transition/ope
 import { canReceive, refusalForOlderCoordinator } from "../../runtime/services/older-members.ts";
 import { createValidator } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
-import { type Action, Cluster } from "../unit/services/cluster.ts";
+import { Cluster } from "../unit/services/cluster.ts";
+import type { Action } from "../unit/services/scripted-plugins.ts";
 
 const SETTLE_MS = 3_000;
 /** Long enough for an unanswered operation to time out. */

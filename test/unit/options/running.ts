@@ -5,7 +5,8 @@ import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { propertyEdits } from "../../../runtime/model/edits/cluster.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import type { AgentOutcome } from "../../../runtime/services/calls.ts";
-import { type Action, Cluster, MESSAGE_MS } from "../services/cluster.ts";
+import { Cluster, MESSAGE_MS } from "../services/cluster.ts";
+import type { Action } from "../services/scripted-plugins.ts";
 import { type Parts, sections } from "./configuration.ts";
 
 /** Enough for a transition and the exit of a node. */

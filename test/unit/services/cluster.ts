@@ -1,25 +1,17 @@
-// Test harness for whole node machines under scripted membership and virtual time, with scripted agents and fence devices. Messages take one millisecond, agent
-// and device calls a few. The test supplies the views.
+// Test harness for whole node machines under scripted membership and virtual time. Messages take one millisecond, agent and device calls a few. The test
+// supplies the views.
 
 import { createHash } from "node:crypto";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
-import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
-import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
-import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
+import { formatXml } from "../../../runtime/compat/xml.ts";
+import { type DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
-import type { ChangeOutcome, StoreRecord } from "../../../runtime/kernel/messages.ts";
-import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
+import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import type {
   AgentCall,
   AgentOutcome,
   AlertCall,
   AlertOutcome,
-  DeviceCall,
-  DeviceOutcome,
-  PluginAbort,
   PluginCall,
   PluginOutcome,
   ResourceIdentity,
@@ -29,6 +21,15 @@ import { createNode, type NodeMachine } from "../../../runtime/services/node.ts"
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { TicketSnapshot } from "../../../runtime/services/tickets/snapshot.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
+import { type FakeNode, membersConfig, unstartedNode, withConfiguration, write } from "./scripted-node.ts";
+import {
+  type Action,
+  abortCall,
+  callAgent,
+  callDevice,
+  type DeviceBehaviour,
+  type PluginWorld,
+} from "./scripted-plugins.ts";
 
 export const EPOCH_MS = 1_700_000_000_000;
 export const MESSAGE_MS = 1;
@@ -40,17 +41,6 @@ export const PERSIST_MS = 1;
 export const ALIVE_AFTER_MS = 500;
 
 const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
-const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
-
-/** What an agent, a fence device or a process really did. */
-export interface Action {
-  readonly action: AgentCall["verb"] | "power-off" | "power-on" | "cut-off" | "let-in" | "leave" | "exit";
-  /** Where it happened; for a fence device, its target. */
-  readonly node: string;
-  /** The node that called the fence device. */
-  readonly by?: string;
-  readonly resource?: string;
-}
 
 /** An entry of the chronological log. */
 export interface Line {
@@ -58,22 +48,7 @@ export interface Line {
   readonly text: string;
 }
 
-type State = "running" | "promoted" | "stopped" | "failed";
-
-interface FakeNode {
-  readonly id: NodeId;
-  readonly name: string;
-  log: DurableLog;
-  incarnation: number;
-  machine: NodeMachine;
-  up: boolean;
-  view: View | undefined;
-  /** Resources that run on the machine; they die with it, not with the process. */
-  readonly services: Map<string, State>;
-  exit: { readonly code: number; readonly text: string } | undefined;
-}
-
-export class Cluster {
+export class Cluster implements PluginWorld {
   nowMs = 0;
   /** Of all members in the views from now on. */
   featureLevel = 2;
@@ -91,7 +66,7 @@ export class Cluster {
   /** Duration of calls that take longer than AGENT_MS, by verb and resource. */
   readonly agentMs = new Map<string, number>();
   /** What a device does; by device id. */
-  readonly devices = new Map<string, "works" | "lies" | "hangs" | "fails" | "reads off" | "cuts">();
+  readonly devices = new Map<string, DeviceBehaviour>();
   /** Nodes that a device in mode "cuts" has unfenced. */
   readonly letIn = new Set<string>();
   /** The start records that a new incarnation finds. */
@@ -113,53 +88,18 @@ export class Cluster {
   constructor(count: number, configuration: string) {
     this.#memberCount = count;
     const document = withConfiguration(configuration, count);
-    this.nodes = Array.from({ length: count }, (_, at) => this.#makeNode(at + 1, count, document));
+    this.nodes = Array.from({ length: count }, (_, at) => {
+      const node = unstartedNode(at + 1, document);
+      return { ...node, machine: this.#machine(node) };
+    });
   }
 
-  #makeNode(id: NodeId, count: number, document: Element): FakeNode {
-    const position = {
-      primaryNumber: 0,
-      index: 0,
-      adoptedPrimary: 0,
-      promisedPrimary: 0,
-      promisedMembers: [],
-      intact: true,
-      empty: false,
-    };
-    const log = new DurableLog({ cib: document, position, recentRequests: [], entries: [], history: [] });
-    const node = {
-      id,
-      name: `n${id}`,
-      log,
-      incarnation: 0,
-      up: false,
-      view: undefined,
-      services: new Map(),
-      exit: undefined,
-    };
-    return { ...node, machine: this.#machine(node, count) };
-  }
-
-  #machine(node: { id: NodeId; incarnation: number; log: DurableLog }, count = this.#memberCount): NodeMachine {
-    const nodes = Array.from({ length: count }, (_, at) => ({ id: at + 1, name: `n${at + 1}`, votes: 1 }));
-    const quorum = {
-      nodes,
-      twoNode: count === 2,
-      waitForAll: count === 2,
-      autoTieBreaker: false,
-      fencing: true,
-      acceptLoss: false,
-    };
+  #machine(node: { id: NodeId; incarnation: number; log: DurableLog }): NodeMachine {
     return createNode(
       {
         self: node.id,
         incarnation: node.incarnation,
-        nodes,
-        kernel: {
-          quorum: (cib) => ({ ...quorum, ...(isUnfenced(cib) && { unfenced: true }) }),
-          hash: sha256,
-          validateConfiguration: () => [],
-        },
+        ...membersConfig(this.#memberCount),
         schedule: (cib, options) => {
           this.synchronousPlans += 1;
           return schedule(cib, options);
@@ -268,7 +208,7 @@ export class Cluster {
     this.lines.push({ atMs: this.nowMs, text });
   }
 
-  #record(action: Action, text: string): void {
+  record(action: Action, text: string): void {
     this.actions.push({ ...action, atMs: this.nowMs });
     this.say(text);
   }
@@ -357,10 +297,10 @@ export class Cluster {
         this.say(`${node.name}: ${effect.event.text}`);
         break;
       case "leave":
-        this.#record({ action: "leave", node: node.name }, `${node.name} leaves`);
+        this.record({ action: "leave", node: node.name }, `${node.name} leaves`);
         break;
       case "exit":
-        this.#record({ action: "exit", node: node.name }, `${node.name} exits with ${effect.code}`);
+        this.record({ action: "exit", node: node.name }, `${node.name} exits with ${effect.code}`);
         node.exit = { code: effect.code, text: effect.text };
         if (effect.withServices === true) node.services.clear();
         node.up = false;
@@ -372,11 +312,11 @@ export class Cluster {
     const type = "plugin-outcome";
     if (effect.kind === "resource-agent") {
       const { kind, call } = effect;
-      const outcome = this.#agent(node, call);
+      const outcome = callAgent(this, node, call);
       const tookMs = this.agentMs.get(`${call.verb} ${call.resource.id}`) ?? AGENT_MS;
       if (outcome !== "hang") back(tookMs, { type, kind, id: call.id, outcome });
     } else if (effect.kind === "fence-device") {
-      const outcome = this.#device(node, effect.call);
+      const outcome = callDevice(this, node, effect.call);
       if (outcome !== "hang") back(DEVICE_MS, { type, kind: effect.kind, id: effect.call.id, outcome });
     } else if (effect.kind === "alert") {
       const outcome = this.onAlertCall?.(node.name, effect.call) ?? { outcome: "done" };
@@ -413,54 +353,6 @@ export class Cluster {
     });
   }
 
-  #agent(node: FakeNode, call: AgentCall): AgentOutcome | "hang" {
-    const overridden = this.onAgentCall?.(node.name, call);
-    if (overridden !== undefined) return overridden;
-    const { id } = call.resource;
-    const state = node.services.get(id) ?? "stopped";
-    if (call.verb === "monitor") return { outcome: "state", state };
-    if (call.verb === "start" && id === "web" && this.where(id).some((name) => name !== node.name)) {
-      this.doubles.push(`${this.nowMs} on ${node.name} while on ${this.where(id).join(" ")}`);
-    }
-    this.#record({ action: call.verb, node: node.name, resource: id }, `${call.verb} ${id} on ${node.name}`);
-    if (call.verb === "start" || call.verb === "demote" || call.verb === "migrateFrom")
-      node.services.set(id, "running");
-    if (call.verb === "promote") node.services.set(id, "promoted");
-    if (call.verb === "stop" || call.verb === "migrateTo") node.services.delete(id);
-    return { outcome: "done" };
-  }
-
-  #device(node: FakeNode, call: DeviceCall): DeviceOutcome | "hang" {
-    const behaviour = this.devices.get(call.device.id) ?? "works";
-    if (call.verb === "check") return { outcome: "done" };
-    const victim = this.nodes.find((candidate) => candidate.name === call.target);
-    if (behaviour === "hangs") return "hang";
-    if (behaviour === "fails" || victim === undefined) return { outcome: "error", reason: "no answer from the device" };
-    if (behaviour === "cuts") {
-      if (call.verb === "power") return { outcome: "power", power: this.letIn.has(victim.name) ? "on" : "off" };
-      this.#record(
-        { action: call.want === "on" ? "let-in" : "cut-off", node: victim.name, by: node.name },
-        `${node.name} ${call.want === "on" ? "lets in" : "cuts off"} ${victim.name}`,
-      );
-      if (call.want === "on") this.letIn.add(victim.name);
-      else this.letIn.delete(victim.name);
-      return { outcome: "done" };
-    }
-    if (behaviour === "reads off")
-      return call.verb === "setPower" ? { outcome: "done" } : { outcome: "power", power: "off" };
-    if (call.verb === "setPower") {
-      this.#record(
-        { action: call.want === "on" ? "power-on" : "power-off", node: victim.name, by: node.name },
-        `${node.name} switches ${victim.name} ${call.want}`,
-      );
-      if (behaviour === "works" && call.want === "off") this.kill(victim.id);
-      return { outcome: "done" };
-    }
-    const isOn = victim.up || victim.services.size > 0;
-    this.say(`${node.name} reads ${victim.name} ${isOn ? "on" : "off"}`);
-    return { outcome: "power", power: isOn ? "on" : "off" };
-  }
-
   /** The nodes on which a resource actually runs, sorted. */
   where(resource: string): string[] {
     return this.nodes.filter((node) => node.services.has(resource)).map((node) => node.name);
@@ -470,34 +362,4 @@ export class Cluster {
   xml(id: NodeId): string {
     return formatXml(this.node(id).machine.cib);
   }
-}
-
-/** As in the plugin host, the outcome of an aborted agent call is unknown. */
-function abortCall(effect: PluginAbort, back: (outcome: PluginOutcome) => void): void {
-  const { why: reason } = effect;
-  const type = "plugin-outcome";
-  if (effect.kind === "resource-agent")
-    back({ type, kind: effect.kind, id: effect.id, outcome: { outcome: "unknown", reason } });
-  else if (effect.kind !== "arbiter")
-    back({ type, kind: effect.kind, id: effect.id, outcome: { outcome: "error", reason } });
-}
-
-function write(log: DurableLog, records: readonly StoreRecord[]): void {
-  for (const record of records) {
-    if (record.record !== "entry") {
-      log.advance({ record });
-      continue;
-    }
-    const patched = applyPatchset(log.document, record.entry.patchset);
-    if (!patched.ok) throw new Error(patched.reason);
-    log.advance({ record, after: patched.cib });
-  }
-}
-
-function withConfiguration(configuration: string, count: number): Element {
-  const nodes = Array.from({ length: count }, (_, at) => `<node id="${at + 1}" uname="n${at + 1}"/>`).join("");
-  const xml = `<configuration>${configuration.replace("<nodes/>", `<nodes>${nodes}</nodes>`)}</configuration>`;
-  const edited = applyEdits(emptyCib(), [{ edit: "replace-configuration", element: parseXml(xml) }]);
-  if (!edited.ok) throw new Error(edited.reason);
-  return edited.cib;
 }

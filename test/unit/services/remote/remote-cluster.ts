@@ -7,7 +7,8 @@ import type { NodeEffect } from "../../../../runtime/services/messages.ts";
 import type { DaemonEffect, DaemonInput, Ownership } from "../../../../runtime/services/remote/contract.ts";
 import { RemoteDaemon } from "../../../../runtime/services/remote/daemon.ts";
 import { ownerOf } from "../../../../runtime/services/remote/node-state.ts";
-import { type Action, Cluster, MESSAGE_MS } from "../cluster.ts";
+import { Cluster, MESSAGE_MS } from "../cluster.ts";
+import type { Action } from "../scripted-plugins.ts";
 
 export const SETTLE_MS = 5_000;
 export const DETECTION_MS = 4_000;
