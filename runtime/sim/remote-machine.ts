@@ -21,6 +21,8 @@ export interface RemoteMachineOptions {
   readonly bootMs: number;
   readonly restartMs: number;
   readonly syncMs: number;
+  /** False: the machine stays off after a reset by its watchdog. */
+  readonly bootsAfterReset: boolean;
 }
 
 export abstract class RemoteMachine implements DaemonMachine, Listener {
@@ -51,7 +53,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
     this.clock = new Clock(options.clockRate, 0);
     this.watchdog = new Watchdog(environment.queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () => {
       this.switchPower("off", "by its watchdog");
-      this.switchPower("on", "again");
+      if (options.bootsAfterReset) this.switchPower("on", "again");
     });
     environment.links.listen(this);
   }

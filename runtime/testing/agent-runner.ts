@@ -5,7 +5,7 @@ import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/history/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
-import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
+import type { AgentCall, AgentOutcome, AgentVerb, ResourceIdentity } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
 import { type AgentHost, baseName } from "../sim/environment.ts";
 import type { ResourceState } from "../sim/observations.ts";
@@ -62,6 +62,8 @@ export class AgentRunner implements AgentHost {
   readonly #states = new Map<string, Map<string, string>>();
   readonly #calls = new Map<number, RunningCall>();
   readonly #reporting = new Set<string>();
+  /** The start records, by instance. */
+  readonly #recorded = new Map<string, ResourceIdentity>();
 
   constructor(setup: AgentRunnerDeps) {
     this.#deps = setup;
@@ -84,6 +86,11 @@ export class AgentRunner implements AgentHost {
     return [...this.#installed.keys()].filter((resource) => this.state(resource) !== "stopped").sort();
   }
 
+  /** The resources that may be running here. */
+  recorded(): ResourceIdentity[] {
+    return [...this.#recorded.values()];
+  }
+
   crash(resource: string): void {
     const { truth, world } = this.#install(resource);
     if (truth?.kill !== undefined) truth.kill();
@@ -96,6 +103,7 @@ export class AgentRunner implements AgentHost {
     this.processEnded();
     const before = [...this.#installed];
     this.#installed.clear();
+    this.#recorded.clear();
     for (const [resource, { world }] of before) {
       const files = [...world.files].filter(([path]) => !VOLATILE.test(path));
       for (const [path, text] of files) this.#install(resource).world.files.set(path, text);
@@ -121,6 +129,8 @@ export class AgentRunner implements AgentHost {
     const fault = this.#deps.takeFault(resource, call.verb);
     const installed = this.#install(resource);
     const context = installed.world.context(parameters, { intervalMs: call.intervalMs });
+    if (call.verb === "start" || call.verb === "migrateFrom") this.#recorded.set(call.resource.id, call.resource);
+
     const running = this.#deps.calls.begin({
       context: inCluster(context, this.#deps.node, call.resource.id),
       invoke: async (ctx) => {
@@ -135,6 +145,7 @@ export class AgentRunner implements AgentHost {
         this.#calls.delete(call.id);
         const outcome = outcomeOf(call, result);
         this.#updateState(resource, installed, call.verb, outcome);
+        this.#updateRecord(call, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, result);
         // The change that a test makes stands for one that the agent can reload, if there is any.
         const { reload, reloadable } = service.agent.spec;
@@ -180,6 +191,15 @@ export class AgentRunner implements AgentHost {
     if (name === "promotionScore") onAttribute(`master-${resource}`, first === undefined ? null : String(first));
     if (name === "attributes.set") onAttribute(String(first), String(second));
     if (name === "attributes.remove") onAttribute(String(first), null);
+  }
+
+  /** As on a node, a probe that finds a service records it, and only an observed stop ends a record. */
+  #updateRecord({ verb, intervalMs, resource }: AgentCall, outcome: AgentOutcome): void {
+    if (verb === "stop" && outcome.outcome === "done") this.#recorded.delete(resource.id);
+    if (verb !== "monitor" || intervalMs > 0 || outcome.outcome !== "state") return;
+
+    if (outcome.state === "stopped") this.#recorded.delete(resource.id);
+    else this.#recorded.set(resource.id, resource);
   }
 
   #updateState(resource: string, installed: InstalledService, verb: AgentVerb, outcome: AgentOutcome): void {

@@ -21,7 +21,8 @@ export class RemoteHost extends RemoteMachine {
     random: Random,
     createAgents: (home: RemoteHost) => AgentRunner,
   ) {
-    super(harness, { id, name, random, ...TIMINGS });
+    // Like a fenced node, it stays off until the test boots it.
+    super(harness, { id, name, random, ...TIMINGS, bootsAfterReset: false });
     this.machineResource = host;
     this.agents = createAgents(this);
   }
@@ -34,8 +35,8 @@ export class RemoteHost extends RemoteMachine {
     return this.power === "off" ? [] : this.agents.active();
   }
 
-  /** No host of a test cluster keeps start records. */
+  /** Without any, the daemon would disarm its watchdog when its lease ends. */
   recorded(): readonly ResourceIdentity[] {
-    return [];
+    return this.agents.recorded();
   }
 }

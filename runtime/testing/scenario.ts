@@ -53,17 +53,12 @@ function withRemotes(cib: Element, members: readonly NamedNode[]): Pick<Scenario
   return { initialCib: withRemoteKeys(cib, names), remotes };
 }
 
-function checkRemoteNames(
-  { remoteNodes: names = [], resources, fencing }: ClusterSetup,
-  members: readonly NamedNode[],
-): void {
+function checkRemoteNames({ remoteNodes: names = [], resources }: ClusterSetup, members: readonly NamedNode[]): void {
   const taken = new Set([...members.map(({ name }) => name), ...Object.keys(resources)]);
   for (const name of names) {
     if (taken.has(name)) throw new Error(`The remote node ${name} has the name of a node or a resource. Rename it.`);
     taken.add(name);
   }
-  if (names.length > 0 && fencing === "watchdog")
-    throw new Error('Remote nodes of a test cluster have no watchdog. Leave out `fencing: "watchdog"`.');
 }
 
 export function buildScenario(setup: ClusterSetup | ConfiguredCluster): Scenario {

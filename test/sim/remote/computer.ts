@@ -20,7 +20,16 @@ export class RemoteComputer extends RemoteMachine {
     const { clockDrift, restartMs, disk } = world.dials;
     const random = world.random.fork(name);
     const clockRate = 1 + random.between(-clockDrift, clockDrift);
-    super(world, { id, name, random, clockRate, bootMs: BOOT_MS, restartMs, syncMs: disk.syncMs });
+    super(world, {
+      id,
+      name,
+      random,
+      clockRate,
+      bootMs: BOOT_MS,
+      restartMs,
+      syncMs: disk.syncMs,
+      bootsAfterReset: true,
+    });
 
     const { services, programs, agents } = createWorkload(world, this, random);
     this.services = services;

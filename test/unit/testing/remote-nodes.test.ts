@@ -39,6 +39,30 @@ for (const fault of ["kill", "isolate", "freeze"] as const) {
   });
 }
 
+test("without a power switch, a remote node resets itself before its service fails over, and returns after its boot", async () => {
+  const cluster = await testCluster({ ...setup, fencing: "watchdog" });
+  for (const fault of ["isolate", "freeze"] as const) {
+    cluster[fault]("r1");
+    await cluster.settle();
+    assert.equal(cluster.isOn("r1"), false, fault);
+    assert.ok(cluster.nodes.includes(cluster.where("shop") ?? ""), fault);
+
+    cluster.heal();
+    cluster.boot("r1");
+    await cluster.settle();
+    assert.equal(cluster.where("shop"), "r1", fault);
+  }
+});
+
+test("a remote node that has stopped its service is not reset when it is isolated", async () => {
+  const cluster = await testCluster({ ...setup, fencing: "watchdog" });
+  await cluster.stop("shop");
+  await cluster.settle();
+  cluster.isolate("r1");
+  await cluster.settle();
+  assert.deepEqual([cluster.owner("r1"), cluster.isOn("r1")], [undefined, true]);
+});
+
 test("an agent on a remote node sets its promotion score, and standby moves the role away", async () => {
   const resources = { db: { agent: database, promotable: true, prefers: "r1" } };
   const cluster = await testCluster({ nodes: 2, remoteNodes: ["r1"], resources });
