@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { mayWriteOnHost } from "../../../../runtime/api/remote/host-attributes.ts";
+import { leftRunning } from "../../../../runtime/client/left-running.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { countRunning, outageFindings } from "../../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
@@ -117,6 +118,62 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
     });
   });
 }
+
+describe("a guest's machine", () => {
+  const inMaintenance = pairs("instance_attributes", "g1-a", { maintenance: "true" });
+  const IN_MAINTENANCE = `<node id="g1" uname="g1" type="remote">${inMaintenance}</node>`;
+  const shutdown = pairs("instance_attributes", "n3-a", { shutdown: "1" });
+  const LEAVING = member(3, ["vm"]).replace(
+    "<lrm>",
+    `<transient_attributes id="3">${shutdown}</transient_attributes><lrm>`,
+  );
+
+  const cibWith = ({
+    nodes = IN_MAINTENANCE,
+    ban = "",
+    owned = ["g1"],
+    host = member(3, ["vm"]),
+    services = ["web"],
+  }) =>
+    remoteCib({
+      nodes,
+      resources: [power("n1 n2 n3"), GUEST, resource("web")],
+      constraints: prefer("power", "n1") + prefer("web", "g1") + ban,
+      states: [member(1, ["power"]), member(2, owned), host, remote("g1", services, EXPECTED)],
+    });
+
+  for (const [cause, parts] of Object.entries({
+    "a ban": { ban: prefer("vm", "n3", "-INFINITY") },
+    "the shutdown of its member": { host: LEAVING },
+  })) {
+    test(`is not stopped by ${cause} while the guest runs services in maintenance`, () => {
+      const apartFromConnection = planOf(cibWith(parts)).filter((step) => step !== "stop g1" && step !== "start g1");
+      assert.deepEqual(apartFromConnection, []);
+      assert.ok(planOf(cibWith({ ...parts, services: [] })).includes("stop vm"), "the guest is idle");
+      assert.ok(planOf(cibWith({ ...parts, nodes: "" })).includes("stop vm"), "the guest is managed");
+    });
+  }
+
+  test("counts as left running by its member while the guest runs services in maintenance", () => {
+    const leftOnHost = (cib: Element) => leftRunning(cib).find(({ node }) => node === "n3")?.resources;
+
+    assert.deepEqual(leftOnHost(cibWith({ host: LEAVING })), ["vm"]);
+    assert.equal(leftOnHost(cibWith({ host: LEAVING, services: [] })), undefined);
+    assert.equal(leftOnHost(cibWith({ host: LEAVING, nodes: "" })), undefined);
+  });
+
+  test("is probed after a cleanup, before a guest without an owner counts as fenced", () => {
+    const { synapses } = schedule(
+      withCurrentDigests(cibWith({ nodes: "", owned: [], host: member(3) })),
+      OPTIONS,
+    ).graph;
+    const fence = synapses.find(({ action }) => action.operation === "stonith" && action.node === "g1");
+    const awaited = synapses.filter(({ action }) => fence?.inputs.includes(action.id)).map(({ action }) => action);
+    const probes = awaited.filter(({ operation, primitive }) => operation === "monitor" && primitive?.id === "vm");
+
+    assert.deepEqual(probes.map(({ node }) => node).sort(), ["n1", "n2", "n3"]);
+  });
+});
 
 test("a bundle that does not serve is critical, and one that does counts once", () => {
   const empty = BUNDLE.replace(/<primitive.*<\/primitive>/, "");

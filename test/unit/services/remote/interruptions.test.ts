@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, CRM_CONFIG } from "../../../../runtime/model/cib/sections.ts";
-import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
+import { CONNECTION, configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 /** A move takes less. */
 const MOVE_MS = 30;
@@ -34,6 +35,10 @@ function lose(cluster: RemoteCluster, id: number): void {
   cluster.view([1, 2, 3].filter((other) => other !== id));
 }
 
+function requestToLeave(cluster: RemoteCluster): string | undefined {
+  return transientAttribute(cluster.node(1).machine.cib, "r1", "shutdown");
+}
+
 const INTERRUPTIONS: Readonly<Record<string, (cluster: RemoteCluster) => void>> = {
   "the loss of its target": (cluster) => lose(cluster, 3),
   "the loss of its source": (cluster) => lose(cluster, 2),
@@ -57,6 +62,62 @@ for (const [name, interrupt] of Object.entries(INTERRUPTIONS)) {
     }
   });
 }
+
+test("a node with a reconnect_interval is not fenced when the target of its connection's move is lost as it connects", () => {
+  const parameters = `<instance_attributes id="p"><nvpair id="p1" name="reconnect_interval" value="10s"/></instance_attributes>`;
+  const connection = CONNECTION.replace("<operations>", `${parameters}<operations>`);
+  const cluster = running(configuration({ connection, constraints: prefer("r1", "n2") }));
+  moveTo(cluster, "n3");
+  cluster.run(MOVE_MS, () => cluster.ownership?.owner === "n3");
+  lose(cluster, 3);
+  cluster.run(SETTLE_MS);
+  assert.ok(cluster.whenEvent({ code: "monitor-failed", resource: "r1" }), "the source has missed its session");
+
+  assert.equal(cluster.count({ action: "power-off", node: "r1" }), 0);
+  assert.deepEqual([cluster.owner === undefined, cluster.count({ action: "stop", resource: "web" })], [false, 0]);
+});
+
+test("a daemon that asks to leave as it is attached exits, even if its request is recorded before the attach", () => {
+  const cluster = running();
+  const sinceMs = cluster.nowMs;
+  for (const member of [1, 2, 3]) cluster.silence(member);
+  cluster.breakLinks();
+  cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+  cluster.start(1, 2, 3);
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS, () => cluster.whenEvent({ code: "start", resource: "r1" }, sinceMs) !== undefined);
+
+  // A plan in the background holds the report of the attach back, but not the request.
+  cluster.planMs = 100;
+  cluster.input(3, { type: "attribute", name: "standby", value: "true", dampeningMs: 0 });
+  cluster.run(50);
+  assert.ok(requestToLeave(cluster) !== undefined && cluster.owner === undefined, "the request is first");
+
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.node(4).exit?.code, 0);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+});
+
+test("a daemon's repeated request to leave is written only once", () => {
+  const cluster = running();
+  cluster.agentMs.set("stop web", 2 * SETTLE_MS);
+  cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+  cluster.run(100);
+  const first = requestToLeave(cluster) ?? assert.fail("the request is not recorded");
+
+  cluster.run(SETTLE_MS);
+  assert.equal(requestToLeave(cluster), first);
+});
+
+test("with probes disabled, nothing starts before a node without a status has reported its start records", () => {
+  const properties = `<nvpair id="o2" name="enable-startup-probes" value="false"/>`;
+  const constraints = `<rsc_location id="web-n3" rsc="web" node="n3" score="1000"/>`;
+  const cluster = new RemoteCluster(configuration({ properties, constraints }));
+  cluster.node(4).services.set("web", "running");
+  cluster.form();
+
+  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
+});
 
 test("a node that loses its owner after its services have left, and before it is disconnected, returns", () => {
   const cluster = running();
