@@ -24,6 +24,7 @@ import {
   type SafetyRecord,
   safetyChanges,
 } from "../model/records/safety-state.ts";
+import { LEFT_RUNNING } from "../model/status/nodes.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
 import { nodeState } from "./attributes/edits.ts";
 import { activeResources } from "./controller/status/history.ts";
@@ -106,6 +107,7 @@ const MEMBERSHIP = [
   "node_fenced",
   OWNER,
   ISSUED_EPOCH,
+  LEFT_RUNNING,
 ];
 
 /** Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean. */

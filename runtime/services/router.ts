@@ -251,7 +251,7 @@ export class Router extends Components {
         this.post({ part: "fencer", input: effect });
         break;
       case "fence-needless":
-        this.post({ part: "fencer", input: { type: "needless", target: effect.target } });
+        this.post({ part: "fencer", input: { ...effect, type: "needless" } });
         break;
       case "fence-confirmed":
         this.post({ part: "fencer", input: effect });

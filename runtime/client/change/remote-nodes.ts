@@ -26,7 +26,7 @@ export function formatHeld(held: LeftRunning): string {
 
 /**
  * Returns the warnings for a change that ends the maintenance of a disconnected node.
- * @throws SystoleError `unmanaged` if its fence would be certain, and `protected` for a deletion that no stop beforehand would allow.
+ * @throws SystoleError `protected` for a deletion that no stop beforehand would allow.
  */
 export function checkRemoteNodes(before: Element, after: Element): string[] {
   const held = heldOnRemoteNodes(before);
@@ -42,12 +42,11 @@ export function checkRemoteNodes(before: Element, after: Element): string[] {
   if (released.length === 0) return [];
 
   const { resources } = clusterStatus(after);
-  const doomed = released.find(({ node }) => resources.some(({ id, disabled }) => id === node && disabled));
-  if (doomed !== undefined) {
-    const start = commandLine("resource", "start", doomed.node);
-    throw refused("unmanaged", `Nothing was changed. ${formatHeld(doomed)} To connect it: ${start}`);
-  }
-  return released.map(
-    (one) => `Still running: ${leftRunningText([one])}. That node is fenced unless a member can connect to it.`,
-  );
+  return released.map((services) => {
+    const isDisabled = resources.some(({ id, disabled }) => id === services.node && disabled);
+    const outlook = isDisabled
+      ? `The cluster manages nothing there until the node is connected: ${commandLine("resource", "start", services.node)}`
+      : "That node is fenced unless a member can connect to it.";
+    return `Still running: ${leftRunningText([services])}. ${outlook}`;
+  });
 }

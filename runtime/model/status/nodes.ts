@@ -15,6 +15,8 @@ export const RELEASE = "systole-version";
 
 /** The <node_state> attribute with the incarnation that it describes. */
 export const INCARNATION = "systole-incarnation";
+/** The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since. */
+export const LEFT_RUNNING = "systole-left-running";
 
 /** The node is lost, or is a member again without having been fenced. */
 export function needsFence({ state, restartedUnclean }: Pick<NodeStatus, "state" | "restartedUnclean">): boolean {

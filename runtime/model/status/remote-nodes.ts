@@ -7,7 +7,7 @@ import { awaitsKey } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
-import { INCARNATION, type NodeFacts } from "./nodes.ts";
+import { INCARNATION, LEFT_RUNNING, type NodeFacts } from "./nodes.ts";
 import type { ConnectionStatus, NodeState } from "./schema.ts";
 
 export interface RemoteContext {
@@ -94,7 +94,8 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   if (isFenced) return absent(node, "fenced", evidence);
 
   const resources = servicesOn(node, evidence);
-  if (resources > 0 && (!isManaged || isTrue(node.attributes.get("maintenance"))))
+  const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
+  if (resources > 0 && isLeftAlone)
     return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade: false } };
 
   // The failed connection may have been stopped since.
@@ -109,6 +110,11 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   // Its services run on while no member holds the connection.
   if (resources > 0 || activeOf(node.name, evidence).length > 0) return RECONNECTING;
   return absent(node, failed.length > 0 ? "unreachable" : "stopped", evidence);
+}
+
+/** As in the scheduler, its services stay unmanaged until the cluster connects again. */
+function awaitsConnection({ nodeState, attributes }: NodeFacts): boolean {
+  return isTrue(nodeState?.attributes[LEFT_RUNNING]) && !attributes.has("shutdown");
 }
 
 function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict {

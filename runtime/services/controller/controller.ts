@@ -41,6 +41,7 @@ import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { sendOrder, sessionEpoch } from "./remote/owners.ts";
 import { recordReport, recordStoppedNodes } from "./remote/sessions.ts";
+import { TakeoverGrace } from "./remote/takeover-grace.ts";
 import { nodeStateEvent } from "./status/node-state-events.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { RecoveryLog } from "./status/recovery-log.ts";
@@ -80,6 +81,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
   readonly #recovery = new RecoveryLog();
+  readonly #takeoverGrace = new TakeoverGrace();
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -141,6 +143,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return earliest(
       this.#awaitsStorageRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
       this.#writer?.deadlineMs,
+      this.#takeoverGrace.deadlineMs(this.#nowMs),
     );
   }
 
@@ -231,6 +234,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: quorumState.primary,
       runsServices: runsServices(quorumState),
+      awaitsTakeover: this.#takeoverGrace.deadlineMs(this.#nowMs) !== undefined && this.#options.fencingEnabled,
       emit: (effect) => this.#effects.push(effect),
       report: (event) => this.#report(event),
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
@@ -281,6 +285,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
     this.#recovery.standing(quorumState);
+    this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;

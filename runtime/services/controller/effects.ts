@@ -55,8 +55,8 @@ export type ControllerEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
   | { readonly type: "change"; readonly request: ChangeRequest }
   | ({ readonly type: "fence" } & FenceOrder)
-  /** The target incarnation has ended and a later one is a member, which must not be fenced in its place. */
-  | { readonly type: "fence-needless"; readonly target: string }
+  /** Cancels a pending fence, without an outcome. */
+  | { readonly type: "fence-needless"; readonly target: string; readonly why: string }
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
   /** An operator has confirmed that a node is off, which counts as a fence. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
@@ -78,6 +78,8 @@ export interface ControllerContext {
   readonly primary: boolean;
   /** Resources may start: the view is primary, or in the unfenced mode. */
   readonly runsServices: boolean;
+  /** Another partition may be about to take over the remote nodes. */
+  readonly awaitsTakeover: boolean;
   emit(effect: ControllerEffect): void;
   report(event: UntimedEvent): void;
   /** For an event whose code contains the name of an operation, which the configuration chooses. */

@@ -39,7 +39,7 @@ export type FencerInput =
   /** The network thread's verdict on an incarnation that was read as off. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   /** The target incarnation has certainly ended, and a later one is a member. */
-  | { readonly type: "needless"; readonly target: string }
+  | { readonly type: "needless"; readonly target: string; readonly why: string }
   /** An operator has restored trust in a device, or in all. */
   | { readonly type: "trust"; readonly device?: string }
   /** `by`: the node that made the call. */

@@ -133,7 +133,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#onLiveness(input.node, input.incarnation, input.heard);
         break;
       case "needless":
-        this.#drop(input.target, "its machine has rebooted, so none of its resources run any more: no fence is needed");
+        this.#drop(input.target, input.why);
         break;
       case "fence-confirmed":
         // The operator may be working inside the machine, or may want to start it.

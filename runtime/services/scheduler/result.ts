@@ -25,6 +25,8 @@ export interface ScheduleOptions extends BugInjection {
   readonly skipProbes?: boolean;
   /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
+  /** The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself. */
+  readonly connectFirst?: ReadonlySet<string>;
 }
 
 export type PlacedRole = "Stopped" | "Started" | "Unpromoted" | "Promoted";

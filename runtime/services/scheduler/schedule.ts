@@ -7,6 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";
 import { deriveChores } from "./chores/chores.ts";
 import type { Cluster } from "./compile/cluster.ts";
+import { decide } from "./decide.ts";
 import { reportCycles } from "./explain/cycles.ts";
 import { assignmentOf, type Decisions } from "./explain/decisions.ts";
 import { explainCluster } from "./explain/explanation.ts";
@@ -16,13 +17,11 @@ import { completionsOf } from "./graph/completions.ts";
 import { graphOf } from "./graph/graph.ts";
 import { order } from "./order/order.ts";
 import type { Task } from "./order/plan.ts";
-import { place } from "./place/place.ts";
 import { isPromoted } from "./place/rows.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
 import { readCluster } from "./read.ts";
 import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
 import { blockedPromotions } from "./steps/accidents.ts";
-import { deriveSteps } from "./steps/steps.ts";
 import { summaryOf } from "./steps/summary.ts";
 import { unfencingProblems } from "./steps/unfencing.ts";
 import { verify } from "./verify/verify.ts";
@@ -31,13 +30,12 @@ export function schedule(cib: Element, options: ScheduleOptions): Schedule {
   return scheduleCluster(readCluster(cib, options));
 }
 
-export function scheduleCluster(cluster: Cluster): Schedule {
+export function scheduleCluster(observed: Cluster): Schedule {
+  const decisions = decide(observed);
+  const { cluster, placement, steps } = decisions;
   const { options } = cluster.definitions;
-  const placement = place(cluster);
-  const steps = deriveSteps(cluster, placement);
   const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
 
-  const decisions = { cluster, placement, steps };
   const causeOf = (task: Task) => {
     const reason = options.explain === true || task.kind === "node" ? taskReason(decisions, task) : undefined;
     return reason && { code: reason.code, text: reason.text, ...given({ resource: reason.resource }) };

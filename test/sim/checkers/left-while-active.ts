@@ -27,6 +27,11 @@ export class LeftWhileActive implements Checker {
       if (isUnmanaged(seen.cib, seen.node)) this.#unmanaged.add(seen.node);
       else this.#unmanaged.delete(seen.node);
 
+      for (const remote of facts.remotes ?? []) {
+        if (isUnmanaged(seen.cib, { id: remote.name })) this.#unmanaged.add(remote);
+        else this.#unmanaged.delete(remote);
+      }
+
       const guests = [...remoteNodes(seen.cib).values()].filter(({ name }) => isUnmanaged(seen.cib, { id: name }));
       this.#heldMachines.set(seen.node, new Set(guests.flatMap(({ host }) => host ?? [])));
     }

@@ -6,14 +6,14 @@ import { ANCHOR } from "../remote/dials.ts";
 export class RemoteDisturbed implements Checker {
   readonly name = "remote-disturbed";
   readonly sees = ["power", "resource", "event"] as const;
-  /** An owner without quorum has ordered the stop, as no-quorum-policy=stop demands. It cannot know that another member is about to take over. */
+  /** The stop was ordered while no partition had quorum, so no member could take over. */
   #isPolicyApplied = false;
 
-  see(seen: Observation, { dials }: Facts): string | undefined {
+  see(seen: Observation, { dials, members }: Facts): string | undefined {
     if (dials.remotes?.isOwnersOnly !== true) return undefined;
 
     if (seen.seen === "event" && seen.event.code === "stop" && seen.event.resource === ANCHOR)
-      this.#isPolicyApplied = dials.noQuorumPolicy === "stop" && seen.node.life?.standing?.primary === false;
+      this.#isPolicyApplied = members.every(({ life }) => life?.standing?.primary !== true);
 
     if (seen.seen === "power" && seen.node.isRemote && seen.power === "off")
       return `${seen.node.name} loses its power ${seen.why}, and only its owner has changed`;

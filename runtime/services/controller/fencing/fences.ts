@@ -77,7 +77,8 @@ export class Fences {
       const present = node === undefined ? undefined : incarnationOf(node.id);
       if (present === undefined || present <= incarnation) continue;
       this.#targets.delete(target);
-      this.#emit({ type: "fence-needless", target });
+      const why = "its machine has rebooted, so none of its resources run any more: no fence is needed";
+      this.#emit({ type: "fence-needless", target, why });
       const text = `${target} has restarted and none of its earlier resources run any more, so it was not fenced.`;
       this.#respondToWaiting(target, { outcome: "done", text });
     }
@@ -216,6 +217,10 @@ export class Fences {
 
   /** On stepping down: the next coordinator does not know these requests. */
   giveUpRequests(): void {
+    // The next coordinator would not learn the outcome of these fences either, and may connect their nodes meanwhile.
+    const why = "another node has become the coordinator, and decides whether to fence it";
+    for (const target of this.#remoteTargets) this.#emit({ type: "fence-needless", target, why });
+
     this.#witnessed.clear();
     this.#remoteTargets.clear();
     this.#unmarked.clear();

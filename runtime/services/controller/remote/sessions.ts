@@ -8,7 +8,7 @@ import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
-import { RELEASE } from "../../../model/status/nodes.ts";
+import { LEFT_RUNNING, RELEASE } from "../../../model/status/nodes.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { isTrue, sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../attributes/edits.ts";
@@ -35,7 +35,7 @@ import { activeResources, historyOf, historyPath, isActive, isHealthyOn } from "
 import { forgetEdits, INCARNATION } from "../status/node-states.ts";
 import { forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 
-const DOWN = { in_ccm: "false", expected: "down", [OWNER]: null } as const;
+const DOWN = { in_ccm: "false", expected: "down", [OWNER]: null, [LEFT_RUNNING]: null } as const;
 
 function stateEdit(name: string, attributes: Readonly<Record<string, string | null>>): CibEdit {
   return { edit: "set", path: nodeStatePath(name), attributes: { uname: name, remote_node: "true", ...attributes } };
@@ -45,7 +45,7 @@ function stateEdit(name: string, attributes: Readonly<Record<string, string | nu
 export function nextEpoch(name: string, { writer, epochMs }: ControllerContext): { epoch: number; edit: CibEdit } {
   const epoch = Math.max(issuedEpoch(writer.working, name) + 1, Math.floor(epochMs));
   const isNew = remoteState(writer.working, name) === undefined;
-  return { epoch, edit: stateEdit(name, { ...(isNew ? DOWN : {}), [ISSUED_EPOCH]: `${epoch}` }) };
+  return { epoch, edit: stateEdit(name, { ...(isNew ? DOWN : {}), [LEFT_RUNNING]: null, [ISSUED_EPOCH]: `${epoch}` }) };
 }
 
 export function recordReport(report: RemoteReport, from: NodeId, context: ControllerContext): void {
@@ -335,9 +335,10 @@ function recordStop(name: string, epoch: number, context: ControllerContext): vo
   const isEmpty = activeResources(cib, name).length === 0 && unobservedOn(cib, name).length === 0;
   const issued = { [ISSUED_EPOCH]: `${Math.max(issuedEpoch(cib, name), epoch + 1)}` };
   const history = isEmpty && childNamed(state, "lrm") !== undefined ? historyPath(name).slice(0, -1) : undefined;
+  const busy = { expected: "member", [LEFT_RUNNING]: isConnected(state) ? "true" : null };
   const edits: CibEdit[] = [
     ...(history === undefined ? [] : [{ edit: "delete", path: history } as const]),
-    stateEdit(name, { ...DOWN, ...issued, expected: isEmpty ? "down" : "member" }),
+    stateEdit(name, { ...DOWN, ...issued, ...(!isEmpty && busy) }),
   ];
   context.writer.report(edits, undefined);
 

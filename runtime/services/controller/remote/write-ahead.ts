@@ -17,9 +17,10 @@ import { nextEpoch } from "./sessions.ts";
 
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
-/** False while the commit that the operation needs is impossible, or while that of the node's owner is outstanding. */
+/** False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or while another owner is expected. */
 export function canSend(operation: Operation, { id }: ExecutorNode, context: ControllerContext): boolean {
   const isRemote = typeof id === "string";
+  if (isRemote && context.awaitsTakeover && operation.action !== "monitor") return false;
   if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
 
   // The fence's result would be taken to cover what is started over the new connection.

@@ -10,14 +10,7 @@ import { takeInventory, unlistedGuests } from "./inventory.ts";
 import { observeMembership } from "./membership.ts";
 import { lastingAttributes, listNodes, sortNodes } from "./nodes.ts";
 import { problemsOf } from "./problems.ts";
-import {
-  findRemovedConnections,
-  freezeHostsInMaintenance,
-  isConnected,
-  type LinkDraft,
-  linksOf,
-  observeLink,
-} from "./remotes.ts";
+import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation } from "./state.ts";
 import { distrust, type NodeDraft, type Survey } from "./survey.ts";
 import { ticketsOf } from "./tickets.ts";
@@ -64,7 +57,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   }
 
   const instances = completeInstances(survey, inventory.services, frozenByTicket);
-  freezeHostsInMaintenance(survey, links, instances);
+  freezeHosts(survey, links, instances);
   const hasFenceMethod =
     properties.haveWatchdog || properties.watchdogsFence || primitives.some(({ isFenceDevice }) => isFenceDevice);
   const problems = [...definitions.problems];

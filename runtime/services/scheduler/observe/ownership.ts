@@ -2,7 +2,8 @@
 // they show a failure or a second copy, although the daemon obeys only one member, and the node would be fenced or its services restarted.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
-import { ISSUED_EPOCH, ownerOf, remoteState } from "../../remote/node-state.ts";
+import { INCARNATION } from "../../../model/status/nodes.ts";
+import { ISSUED_EPOCH, ownerOf, type RemoteOwner, remoteState } from "../../remote/node-state.ts";
 import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
@@ -15,8 +16,8 @@ export function hasOwnerRecord({ definitions }: Survey, { primitive: { connectsT
 
 /** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
 export function observeOwnership(survey: Survey, connection: InstanceDraft, nodes: readonly NodeDraft[]): void {
-  const memberId = `${ownerOf(survey.definitions.cib, connection.primitive.connectsTo ?? "")?.member}`;
-  const member = nodes.find(({ id, presence }) => id === memberId && presence === "online");
+  const recorded = ownerOf(survey.definitions.cib, connection.primitive.connectsTo ?? "");
+  const member = nodes.find((node) => node.presence === "online" && recorded !== undefined && isOwner(node, recorded));
   const isTrusted = member !== undefined && !survey.distrusted.has(member);
   if (isTrusted) observeArrival(connection, member);
 
@@ -31,6 +32,11 @@ export function observeOwnership(survey: Survey, connection: InstanceDraft, node
     if (fact.node.presence === "online")
       connection.migrations.push({ kind: "source-not-stopped", source: fact.node, target: owner?.node ?? fact.node });
   }
+}
+
+/** A member that has restarted since has lost its sessions. */
+function isOwner({ id, state }: NodeDraft, { member, incarnation }: RemoteOwner): boolean {
+  return id === `${member}` && Number(state?.attributes[INCARNATION] ?? incarnation) === incarnation;
 }
 
 /** The target of a migration is the owner before its result is recorded. */

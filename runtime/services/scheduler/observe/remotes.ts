@@ -2,6 +2,8 @@
 
 import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
+import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasEpoch, stillResponds } from "./queries.ts";
@@ -54,6 +56,8 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
   const { connection, host } = link;
   const { settings } = connection.primitive;
 
+  // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such prospect.
+  node.maintenance ||= host === undefined && !node.leaving && isTrue(node.state?.attributes[LEFT_RUNNING]);
   node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
   node.maintenance ||=
     !settings.managed || (host ?? connection).facts.some((fact) => isActive(fact) && fact.node.maintenance);
@@ -68,12 +72,13 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
 }
 
 /** The services of a guest in maintenance are not stopped, so its machine must not be stopped under them, unless it is to be fenced. */
-export function freezeHostsInMaintenance(
-  { distrusted }: Survey,
+export function freezeHosts(
+  { distrusted, definitions }: Survey,
   links: ReadonlyMap<NodeDraft, LinkDraft>,
   instances: readonly Instance[],
 ): void {
   for (const [node, { host }] of links) {
+    if (host !== undefined && definitions.options.connectFirst?.has(node.name) === true) host.frozen ??= "unmanaged";
     if (host === undefined || !node.maintenance || !hasEpoch(node) || distrusted.has(node)) continue;
 
     const isHealthy =

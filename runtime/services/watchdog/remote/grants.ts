@@ -46,11 +46,13 @@ export interface GrantsSituation {
 /** A member's wait for the watchdog of a node. */
 interface Waiter {
   readonly member: NodeId;
+  readonly callId: number;
   readonly viewNumber: number;
   readonly untilMs: number;
 }
 
 interface Withholding extends Waiter {
+  readonly node: string;
   readonly isFenced: (cib: Element) => boolean;
 }
 
@@ -58,6 +60,7 @@ export class LeaseGrants {
   readonly #config: GrantsConfig;
   readonly #emit: (effect: GrantsEffect) => void;
   readonly #links: LeaseLinks;
+  /** By member and call, so that the end of one wait does not lift another. */
   readonly #withheld = new Map<string, Withholding>();
   readonly #problems = new Map<string, string>();
   /** The nodes whose last request is not answered yet. */
@@ -96,8 +99,8 @@ export class LeaseGrants {
     const use = watchdogUse(situation.cib, situation.moment);
     this.#use = use?.objection === undefined ? use : undefined;
 
-    for (const [node, withholding] of this.#withheld)
-      if (withholding.isFenced(situation.cib) || isOutdated(withholding, situation)) this.#withheld.delete(node);
+    for (const [key, withholding] of this.#withheld)
+      if (withholding.isFenced(situation.cib) || isOutdated(withholding, situation)) this.#withheld.delete(key);
     this.#chooseLinks();
   }
 
@@ -106,10 +109,13 @@ export class LeaseGrants {
     if (node !== undefined) this.#asking.add(node);
   }
 
-  /** Grants nothing until the node is recorded as fenced, or the wait has timed out or ended with its view. */
-  withhold(node: string, waiter: Waiter): void {
-    if (this.#links.requestOf(node) !== undefined) this.#links.send(node, { type: "watchdog-reset" });
-    this.#withheld.set(node, { ...waiter, isFenced: watchFence(this.#situation.cib, node) });
+  /** Grants nothing until the node is recorded as fenced, or the wait has no time left or has ended with its view. */
+  withhold(node: string, waiter: Waiter, nowMs: number): void {
+    const isLinked = this.#links.requestOf(node) !== undefined;
+    if (isLinked && waiter.untilMs > nowMs) this.#links.send(node, { type: "watchdog-reset" });
+
+    const isFenced = watchFence(this.#situation.cib, node);
+    this.#withheld.set(`${waiter.member} ${waiter.callId}`, { ...waiter, node, isFenced });
     this.#chooseLinks();
   }
 
@@ -124,7 +130,7 @@ export class LeaseGrants {
   settle(mayGrant: boolean, nowMs: number): void {
     this.#mayGrant = mayGrant;
     const over = [...this.#withheld].filter(([, { untilMs }]) => untilMs <= nowMs);
-    for (const [node] of over) this.#withheld.delete(node);
+    for (const [key] of over) this.#withheld.delete(key);
     if (over.length > 0) this.#chooseLinks();
 
     this.#links.wake(nowMs);
@@ -149,9 +155,8 @@ export class LeaseGrants {
     const isChosen =
       standing?.established === true && standing.primary && grantors(standing).includes(this.#config.self);
     const linked = new Set(standing?.established === true ? [] : this.#links.nodes);
-    const wanted = this.#leasedNodes().filter(
-      ({ node }) => (isChosen || linked.has(node)) && !this.#withheld.has(node),
-    );
+    const withheld = new Set([...this.#withheld.values()].map(({ node }) => node));
+    const wanted = this.#leasedNodes().filter(({ node }) => (isChosen || linked.has(node)) && !withheld.has(node));
 
     const endpoints = new Map(wanted.map((endpoint) => [endpoint.node, endpoint]));
     this.#links.keep(endpoints);

@@ -85,7 +85,7 @@ export class RemoteWatchdogs {
     }
 
     const { remote, forMs, callId, viewNumber } = message;
-    this.#grants.withhold(remote, { member: from, viewNumber, untilMs: nowMs + forMs });
+    this.#grants.withhold(remote, { member: from, callId, viewNumber, untilMs: nowMs + forMs }, nowMs);
     this.#effects.push({ type: "send", to: from, message: { type: "lease-withheld", callId, viewNumber } });
   }
 
@@ -102,7 +102,7 @@ export class RemoteWatchdogs {
   }
 
   abort(callId: number): void {
-    this.#waits.abort(callId);
+    this.#effects.push(...this.#waits.abort(callId, this.#situation.standing));
   }
 
   onResponse(requestId: string, outcome: ChangeOutcome): void {

@@ -70,8 +70,11 @@ export class RemoteWaits {
     });
   }
 
-  abort(callId: number): void {
+  /** Returns the messages that let the members grant leases again. */
+  abort(callId: number, standing: QuorumState | undefined): LeaseSend[] {
+    const wait = this.#waits.get(callId);
     this.#waits.delete(callId);
+    return wait?.viewNumber === undefined || standing === undefined ? [] : this.#ask(wait, standing, wait.endMs);
   }
 
   confirm(from: NodeId, { callId, viewNumber }: LeaseMessage): void {

@@ -84,7 +84,7 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
         member(1, ["r1", "power"]),
         owner,
         member(3, on === "n3" ? host : []),
-        remote("r1", on === "r1" ? host : []),
+        remote("r1", on === "r1" ? host : [], `${ATTACHED} systole-incarnation="1"`),
         remote(node, [service], state),
       ],
     });
@@ -106,11 +106,9 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
       assert.ok(plan.includes(`fence ${node}`) && plan.includes(`stop ${host.at(-1)}`), `${plan}`);
     });
 
-    test("without an owner, it is fenced if its host has to move", () => {
+    test("without an owner, it is connected before its host moves", () => {
       const ban = prefer(node === "g1" ? "vm" : "box", on, "-INFINITY").replace('id="', 'id="ban-');
-      const plan = planOf(cibWith(lostOwner, EXPECTED, ban));
-      assert.ok(plan.includes(`fence ${node}`) && plan.includes(`start ${service}`), `${plan}`);
-      assert.ok(!plan.includes(`stop ${service}`), "nothing could run that stop");
+      assert.deepEqual(planOf(cibWith(lostOwner, EXPECTED, ban)).sort(), ["fence n2", `start ${node}`]);
     });
 
     test("a CIB of Pacemaker keeps Pacemaker's plan", () => {

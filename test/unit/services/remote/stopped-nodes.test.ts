@@ -102,7 +102,7 @@ test("after a restart of all members in maintenance, its service is unknown, not
   assert.equal(clusterStatus(cibOf(cluster)).resources.find(({ id }) => id === "web")?.unprobedOn, "r1");
 });
 
-test("a change that would get a node with services fenced is refused", () => {
+test("a node that was disconnected with its services is neither deleted nor fenced, until a connection fails", () => {
   const cluster = running();
   const check = (edit: CibEdit) => {
     const edited = applyEdits(cibOf(cluster), [edit]);
@@ -120,8 +120,19 @@ test("a change that would get a node with services fenced is refused", () => {
   assert.deepEqual([cluster.owner, cluster.where("web")], [undefined, ["r1"]]);
 
   assert.throws(() => check(deletion), { code: "protected" });
-  assert.throws(() => check(inMaintenance("false")), { code: "unmanaged" });
+  assert.equal(check(inMaintenance("false")).length, 1);
   assert.deepEqual(check(role("Started")), []);
+
+  change(cluster, [inMaintenance("false")]);
+  cluster.run(LONG_MS);
+  assert.deepEqual([fences(cluster), cluster.where("web")], [0, ["r1"]]);
+  assert.equal(clusterStatus(cibOf(cluster)).nodes.at(-1)?.leftRunning?.resources, 1);
+
+  cutOff(cluster);
+  change(cluster, [role("Started")]);
+  cluster.run(2 * LONG_MS);
+  assert.equal(fences(cluster), 1, "once no member could connect");
+  assert.deepEqual(cluster.doubles, []);
 });
 
 test("no client can delete a node that may run services", () => {
