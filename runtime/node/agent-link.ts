@@ -1,6 +1,7 @@
 // Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records, rechecks and diagnoses.
 
 import { randomUUID } from "node:crypto";
+import { given } from "../kernel/objects.ts";
 import type { Waiters } from "../os/waiters.ts";
 import type { AgentRequest, NodeInput, RequestOutcome } from "../services/messages.ts";
 import { RECORD_DIFFERS } from "../services/shared-records.ts";
@@ -20,9 +21,21 @@ export class AgentLink {
   }
 
   /** Compare-and-swap of a resource's shared record. Rejects without quorum, and when the outcome is unknown. */
-  async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
+  async replaceRecord(
+    resource: string,
+    expected: string | undefined,
+    value: string,
+    remote?: string,
+  ): Promise<boolean> {
     const id = randomUUID();
-    const outcome = await this.#submit(id, { type: "record-replace", id, resource, expected, value });
+    const outcome = await this.#submit(id, {
+      type: "record-replace",
+      id,
+      resource,
+      expected,
+      value,
+      ...given({ remote }),
+    });
     if (outcome.outcome === "refused" && outcome.code !== RECORD_DIFFERS) throw new Error(outcome.reason);
     return outcome.outcome === "done";
   }

@@ -130,6 +130,8 @@ export interface RecordReplacement {
   readonly resource: string;
   readonly expected: string | undefined;
   readonly value: string;
+  /** The remote node on which the agent runs, if this node only relays its request. */
+  readonly remote?: string;
 }
 
 /** An event for the log, `status` and the live view. */

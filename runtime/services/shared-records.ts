@@ -100,7 +100,7 @@ export class SharedRecords {
   }
 
   #attempt(pending: Pending, cib: Element): void {
-    const { id, resource, expected, value } = pending.wanted;
+    const { id, resource, expected, value, remote } = pending.wanted;
     const present = sharedRecord(cib, resource);
     const matches = present === expected;
     pending.attempts += 1;
@@ -109,7 +109,7 @@ export class SharedRecords {
       edits: [sharedRecordEdit(cib, resource, matches ? value : present)],
       base: versionOf(cib),
       tolerates: "all" as const,
-      who: `agent on ${this.#deps.nodeName}`,
+      who: `agent on ${remote ?? this.#deps.nodeName}`,
       why: `${baseId(resource)} updates its shared record`,
     };
     pending.attempt = { request, matches, outcome: undefined };

@@ -49,7 +49,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     secretValue: (name) => secrets.replica.value(name),
     replicaAccess: accessOf,
     bundle: async (sha512) => plugins.trust.bundle(sha512) ?? (await host.fetchBundle(sha512)),
-    replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
+    replaceRecord: (resource, expected, value, node) => host.agents.replaceRecord(resource, expected, value, node),
     runTool: async (params, caller) => {
       tools ??= import("./tools.ts").then(({ RemoteTools }) => new RemoteTools(deps));
       return await (await tools).run(params, caller);

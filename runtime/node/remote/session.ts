@@ -37,7 +37,12 @@ export interface SessionDeps extends EntitlementDeps {
   readonly secretValue: (name: string) => Promise<string | undefined>;
   readonly replicaAccess: ReplicaContainersDeps["accessOf"];
   readonly bundle: (sha512: string) => Promise<FetchedBundle>;
-  readonly replaceRecord: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
+  readonly replaceRecord: (
+    resource: string,
+    expected: string | undefined,
+    value: string,
+    node: string,
+  ) => Promise<boolean>;
   readonly runTool: (params: LinkParams<"tool">, caller: ToolCaller) => Promise<LinkResult<"tool">>;
 }
 
@@ -154,7 +159,7 @@ export class RemoteSession {
       "replace-record": async ({ resource, expected, value }) => {
         this.#requireRecord(resource);
         checkRecordValue(value);
-        return { isReplaced: await replaceRecord(resource, expected, value) };
+        return { isReplaced: await replaceRecord(resource, expected, value, this.#node) };
       },
       secret: async ({ name, resource }) => {
         if (!this.#entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);

@@ -4,7 +4,7 @@ import { childNamed } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
 import { sharedRecord } from "../../../runtime/model/records/shared-record.ts";
-import { RECORD_DIFFERS, REPLACE_TIMEOUT_MS } from "../../../runtime/services/shared-records.ts";
+import { RECORD_DIFFERS, REPLACE_TIMEOUT_MS, SharedRecords } from "../../../runtime/services/shared-records.ts";
 import { Cluster } from "./cluster.ts";
 
 const CONFIGURATION = `<crm_config><cluster_property_set id="options"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
@@ -45,6 +45,21 @@ const note = (value: string): CibEdit => ({
 const recordOn = (cluster: Cluster, node: number) => sharedRecord(cluster.node(node).machine.cib, "db");
 
 describe("the shared record", () => {
+  it("names the remote node as its author, not the member that relays the request", () => {
+    const authors: string[] = [];
+    const { machine: kernel } = running().node(1);
+    const records = new SharedRecords({
+      nodeName: "n1",
+      kernel,
+      change: ({ who }) => authors.push(who),
+      respond: () => {},
+    });
+    const wanted = { type: "record-replace", resource: "db", expected: undefined, value: "new" } as const;
+    records.replace({ ...wanted, id: "own" }, 0);
+    records.replace({ ...wanted, id: "relayed", remote: "r1" }, 0);
+    assert.deepEqual(authors, ["agent on n1", "agent on r1"]);
+  });
+
   it("takes one of several swaps at the same moment, and each loser knows the winner's value when it is answered", () => {
     const cluster = running();
     const seen: (string | undefined)[] = [];

@@ -56,7 +56,7 @@ function openSession(first: Element = cibWith()) {
       replicaAccess: async (container) => ({ node: `in-${container}`, port: 3121, key: "00" }),
       secretValue: async (name) => `value of ${name}`,
       bundle: async () => undefined,
-      replaceRecord: async () => true,
+      replaceRecord: async (_resource, _expected, _value, node) => node === "r1",
       runTool: () => assert.fail(),
     },
     (message) => world.sent.push(message),
@@ -121,6 +121,7 @@ test("a node gets only the secrets and records of the resources that may run on 
 
   assert.deepEqual(await session.handlers.record?.({ resource: "web" }), { value: "record of web" });
   assert.throws(() => session.handlers.record?.({ resource: "db" }));
+  assert.deepEqual(await session.handlers["replace-record"]?.({ resource: "web", value: "new" }), { isReplaced: true });
   await assert.rejects(async () => session.handlers["replace-record"]?.({ resource: "db", value: "mine" }));
   assert.deepEqual(await session.handlers.attribute?.({ node: "n1", name: "replication-password" }), {});
 });
