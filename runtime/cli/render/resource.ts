@@ -1,6 +1,11 @@
 // Renders `resource show`: a resource's configuration, constraints, state and failures.
 
-import type { OperationDetails, ResourceConfiguration, ResourceDetails } from "../../client/resources/details.ts";
+import type {
+  BundleDetails,
+  OperationDetails,
+  ResourceConfiguration,
+  ResourceDetails,
+} from "../../client/resources/details.ts";
 import { failedOperationTexts, failureText } from "../../model/status/format.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { renderResources } from "./status.ts";
@@ -63,6 +68,7 @@ function configurationLines(
   return [
     line([span(`${indent}${id}`, "bold"), span(`  ${agent ?? kind}`, "dim")], options),
     ...[...(description === undefined ? [] : [description]), ...facts].map(text),
+    ...(resource.bundle === undefined ? [] : bundleLines(resource.bundle).map(text)),
     ...pairs("Parameters", parameters),
     ...Object.entries(conditionalParameters).flatMap(([set, values]) =>
       pairs(`Parameters under the rule of ${set}`, values),
@@ -71,6 +77,25 @@ function configurationLines(
     ...pairs("Utilization", utilization),
     ...(rows.length === 0 ? [] : [text("Operations"), ...columns(rows, "  ", options)]),
     ...resource.members.flatMap((member) => configurationLines(member, `${indent}  `, options)),
+  ];
+}
+
+function bundleLines({ addresses, firstAddress, ports = [], storage = [], ...options }: BundleDetails): string[] {
+  const section = (title: string, lines: readonly string[]): string[] =>
+    lines.length === 0 ? [] : [title, ...lines.map((one) => `  ${one}`)];
+  const settings = Object.entries(options).map((pair) => pair.join("="));
+  const published = ports.map((one) => {
+    if (typeof one === "number") return `${one}`;
+    return "range" in one ? one.range : `${one.port}, inside ${one.inside ?? one.port}`;
+  });
+  const mounts = storage.map(({ source, target, perReplica, options: flags }) =>
+    [`${source} at ${target}`, perReplica ? "a subdirectory for each replica" : [], flags ?? []].flat().join(", "),
+  );
+  return [
+    ...section("Containers", settings),
+    ...section("Addresses", addresses),
+    ...section("Ports", published),
+    ...section("Storage", mounts),
   ];
 }
 

@@ -3,7 +3,9 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
+import { type ContainerOptions, containerOptions } from "../../model/cib/container-options.ts";
 import { type ParameterSets, parameterSets } from "../../model/cib/parameter-sets.ts";
+import { engineOf, replicaHosts } from "../../model/cib/replicas.ts";
 import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
 import { constraintText, isConstraint } from "../../model/constraint-text.ts";
 import { adviceOf } from "../../model/edits/advised-timeouts.ts";
@@ -11,6 +13,7 @@ import { type Level, levelsOf } from "../../model/edits/fence-level.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { constraintsOn } from "../../model/edits/references.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
+import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { readResourcePattern } from "../../model/values/pattern.ts";
 import { primitivesWithin } from "../../services/scheduler/define/define.ts";
@@ -31,11 +34,18 @@ export interface OperationDetails {
   readonly options: Values;
 }
 
+export interface BundleDetails extends ContainerOptions {
+  readonly replicas: number;
+  /** Those of the replicas, in their order. */
+  readonly addresses: readonly string[];
+}
+
 export interface ResourceConfiguration extends ParameterSets {
   readonly id: string;
   readonly kind: string;
   readonly agent?: string;
   readonly description?: string;
+  readonly bundle?: BundleDetails;
   /** Includes inherited values and defaults. */
   readonly meta: Values;
   readonly utilization: Values;
@@ -107,7 +117,7 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
   return {
     id,
     kind: state?.kind ?? config.name,
-    ...given({ agent: state?.agent, description: config.attributes["description"] }),
+    ...given({ agent: state?.agent, description: config.attributes["description"], bundle: bundleDetails(config) }),
     ...parameterSets(config, input),
     meta: Object.fromEntries(
       [...meta].filter(([name]) => name !== "description" && !Object.hasOwn(config.attributes, name)),
@@ -116,6 +126,18 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
     operations: config.name === "primitive" ? operationsOf(definitions, id) : [],
     members: children.map((member) => configurationOf(member, readings)),
   };
+}
+
+/** Undefined for any other resource. */
+function bundleDetails(resource: Element): BundleDetails | undefined {
+  const engine = engineOf(resource);
+  if (engine === undefined) return undefined;
+
+  const written = containerOptions(resource);
+  const [command, options] = [written.command, written.options].map((text) => text && redactPasswordsInValue(text));
+  const hosts = replicaHosts(resource, engine);
+  const addresses = hosts.flatMap(({ ip }) => ip ?? []);
+  return { ...written, ...given({ command, options }), replicas: hosts.length, addresses };
 }
 
 const SHOWN_SEPARATELY = ["name", "interval", "timeout", "role", "on-fail"];

@@ -122,3 +122,19 @@ test("an action of a resource with one instance needs no --node", async (t) => {
   await run("resource action basket flush");
   assert.deepEqual(nodes, ["n2"]);
 });
+
+test("a bundle has its image, replicas, addresses, ports and storage, but no password", async (t) => {
+  const { node, run, show } = await begin(t);
+  const bundle = `<bundle id="box"><podman image="localhost/box:1" promoted-max="2" options="-e DB_PASSWORD=kiwi-7shop"/>
+    <network ip-range-start="192.0.2.30"><port-mapping id="http" port="80" internal-port="8080"/></network>
+    <storage><storage-mapping id="data" source-dir="/srv/box" target-dir="/data" options="ro"/></storage></bundle>`;
+  node.cib = parseXml(CIB_TEXT.replace("</resources>", `${bundle}</resources>`));
+
+  const text = await run("resource show box");
+  for (const part of ["image=localhost/box:1", "replicas=2", "192.0.2.31", "80, inside 8080", "/srv/box at /data, ro"])
+    assert.ok(text.includes(part), `${part} in ${text}`);
+  const details = await show("box");
+  assert.deepEqual(details.bundle?.addresses, ["192.0.2.30", "192.0.2.31"]);
+  assert.doesNotMatch(text + JSON.stringify(details), /kiwi/);
+  assert.equal((await show("web")).bundle, undefined);
+});
