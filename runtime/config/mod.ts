@@ -257,56 +257,13 @@ export function promotable<const Id extends string, Inner extends string>(
   return part;
 }
 
-/** A raw element without the attributes that are undefined. */
-function sparse(name: string, attributes: Readonly<Record<string, Value | undefined>>, children: readonly Part[] = []) {
-  const written = Object.entries(attributes).filter(([, value]) => value !== undefined);
-  return { kind: "element", name, attributes: Object.fromEntries(written), children };
-}
-
-/** Rejects what an untyped file has misspelled: `rest` is what remains of its options. */
-function refuseUnknown(id: string, rest: object): void {
-  const [stray] = Object.keys(rest);
-  if (stray !== undefined) throw new Error(`bundle "${id}" has the unknown key "${stray}"`);
-}
-
-function portMapping(id: string, given: BundlePort): Part {
-  const { port, inside, range, ...rest }: { port?: number; inside?: number; range?: string } =
-    typeof given === "number" ? { port: given } : given;
-  refuseUnknown(id, rest);
-  return sparse("port-mapping", { id: `${id}-port-${port ?? range}`, port, "internal-port": inside, range });
-}
-
-function storageMapping(id: string, index: number, { source, target, perReplica, options, ...rest }: BundleStorage) {
-  refuseUnknown(id, rest);
-  const from = { [perReplica === true ? "source-dir-root" : "source-dir"]: source };
-  return sparse("storage-mapping", { id: `${id}-storage-${index + 1}`, ...from, "target-dir": target, options });
-}
-
 /** Podman containers: `bundle("web", { image: "localhost/web:1", replicas: 2, firstAddress: "192.0.2.30", ports: [80] })`. */
 export function bundle<const Id extends string, Inner extends string = never>(
   id: Id,
-  given: BundleOptions<Inner>,
+  options: BundleOptions<Inner>,
 ): Part<Id | Inner> {
-  requireDefined(id, given);
-  const { image, replicas, replicasPerHost, promoted, command, network, options, ...others } = given;
-  const { firstAddress, netmask, interface: device, controlPort, ports = [], storage = [], ...common } = others;
-  const { resource: inside, description, meta = {}, more = [], ...rest } = common;
-  refuseUnknown(id, rest);
-
-  const counts = { replicas, "replicas-per-host": replicasPerHost, "promoted-max": promoted };
-  const addresses = { "ip-range-start": firstAddress, "host-netmask": netmask, "host-interface": device };
-  const pairs = Object.entries(meta).map(([name, value]) => sparse("nvpair", { name, value }));
-  const mappings = ports.map((port) => portMapping(id, port));
-  const mounts = storage.map((mount, index) => storageMapping(id, index, mount));
-  const sections = [
-    sparse("meta_attributes", {}, pairs),
-    sparse("podman", { image, ...counts, "run-command": command, network, options }),
-    sparse("network", { ...addresses, "control-port": controlPort }, mappings),
-    sparse("storage", {}, mounts),
-  ].filter(({ attributes, children }) => Object.keys(attributes).length + children.length > 0);
-
-  const children = [...sections, ...(inside === undefined ? [] : [inside]), ...more];
-  const part = { ...sparse("bundle", { id, description }, children), ...sourcePosition() };
+  requireDefined(id, options);
+  const part = { ...options, kind: "bundle", id, ...sourcePosition() };
   return part;
 }
 

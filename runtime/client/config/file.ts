@@ -69,7 +69,7 @@ async function specOf(
   const { configuration, notes } = wantedOf(read, cib, agents, file);
   const places = placesOf(read);
   const format = (problem: Problem<string>): string => {
-    const id = /.*\/(?:primitive|group|clone|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
+    const id = /.*\/(?:primitive|group|clone|bundle|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };

@@ -9,6 +9,7 @@ import {
   withChildren,
 } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, parseAgentName, parseFenceAgentName } from "../agent-names.ts";
+import type { PortMapping, StorageMapping } from "../cib/container-options.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import {
   adviceOf,
@@ -26,6 +27,7 @@ import { parameterRecord, renamesIn } from "../records/renamed-parameters.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import {
   type Alert,
+  type Bundle,
   type ClusterDocument,
   type Collection,
   ConfigFileError,
@@ -65,6 +67,7 @@ const pairsOf = (values: Values = {}): Pairs => Object.entries(values).map(([nam
 export function elementOf(part: Part, agents: Agents, around?: Collection["kind"]): Element {
   if (part.kind === "element") return rawElement(part, agents, part.name);
   if (part.kind === "alert") return alert(part, agents);
+  if (part.kind === "bundle") return bundle(part, agents);
   return "members" in part ? collection(part, agents) : service(part, agents, around);
 }
 
@@ -111,6 +114,47 @@ function collection(part: Collection, agents: Agents): Element {
     ...part.members.map((member) => elementOf(member, agents, kind)),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
+}
+
+function bundle(part: Bundle, agents: Agents): Element {
+  const { id, description, image, network, options, ports = [], storage = [] } = part;
+  const podman = element("podman", {
+    image,
+    replicas: part.replicas?.toString(),
+    "replicas-per-host": part.replicasPerHost?.toString(),
+    "promoted-max": part.promoted?.toString(),
+    "run-command": part.command,
+    network,
+    options,
+  });
+  const addresses = {
+    "ip-range-start": part.firstAddress,
+    "host-netmask": part.netmask?.toString(),
+    "host-interface": part.interface,
+    "control-port": part.controlPort?.toString(),
+  };
+  const published = ports.map((port) => portMapping(id, port));
+  const mounts = storage.map((mount) => storageMapping(id, mount));
+  const sections = [podman, element("network", addresses, published), element("storage", {}, mounts)];
+
+  return element("bundle", { id, description }, [
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), generatedId),
+    ...sections.filter(({ attributes, children }) => Object.keys(attributes).length + children.length > 0),
+    ...part.members.map((member) => elementOf(member, agents, surroundingOf("bundle", [podman]))),
+    ...part.more.map((one) => inner(one, agents, id)),
+  ]);
+}
+
+function portMapping(owner: string, given: PortMapping): Element {
+  const { port, inside, range }: { port?: number; inside?: number; range?: string } =
+    typeof given === "number" ? { port: given } : given;
+  const id = generatedId(`${owner}-port-${port ?? range}`);
+  return element("port-mapping", { id, port: port?.toString(), "internal-port": inside?.toString(), range });
+}
+
+function storageMapping(owner: string, { source, target, perReplica, options }: StorageMapping): Element {
+  const from = { [perReplica === true ? "source-dir-root" : "source-dir"]: source };
+  return element("storage-mapping", { id: generatedId(`${owner}-storage`), ...from, "target-dir": target, options });
 }
 
 function alert(part: Alert, agents: Agents): Element {

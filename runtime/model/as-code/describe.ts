@@ -10,6 +10,7 @@ import {
   sameElement,
 } from "../../kernel/cib/element.ts";
 import { shortName } from "../agent-names.ts";
+import { containerOptions } from "../cib/container-options.ts";
 import { constraintText } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert.ts";
@@ -28,6 +29,7 @@ import {
 } from "./build.ts";
 import {
   type Alert,
+  type Bundle,
   type ClusterDocument,
   type Collection,
   ConfigFileError,
@@ -152,14 +154,17 @@ class Exporter {
   }
 
   part(element: Element, around?: Collection["kind"]): Part {
-    const typed =
-      element.name === "primitive"
-        ? this.#services(element)
-        : element.name === "group" || (element.name === "clone" && element.children.filter(isResource).length === 1)
-          ? [this.#collection(element)]
-          : [];
-    const found = typed.find((part) => this.#roundTrips(part, element, RESOURCES, around));
+    const found = this.#forms(element).find((part) => this.#roundTrips(part, element, RESOURCES, around));
     return found ?? this.raw(element, RESOURCES);
+  }
+
+  /** Candidate forms of a resource, best first. */
+  #forms(element: Element): Part[] {
+    const { name, children } = element;
+    if (name === "primitive") return this.#services(element);
+    if (name === "bundle") return childNamed(element, "podman") === undefined ? [] : [this.#bundle(element)];
+    const isCollection = name === "group" || (name === "clone" && children.filter(isResource).length === 1);
+    return isCollection ? [this.#collection(element)] : [];
   }
 
   #roundTrips(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
@@ -227,6 +232,23 @@ class Exporter {
       ...(description !== undefined && { description }),
       ...(hasMembers(meta) && { meta }),
       members: element.children.filter(isResource).map((child) => this.part(child, kind)),
+      more: rest.map((child) => this.raw(child, [...RESOURCES, element.name])),
+    };
+  }
+
+  #bundle(element: Element): Bundle {
+    const { id = "", description } = element.attributes;
+    const meta = this.#firstPairs(element, "meta_attributes", RESOURCE_META);
+    const given = [meta.set, ...["podman", "network", "storage"].map((name) => childNamed(element, name))];
+    const rest = withoutComments(element.children).filter((child) => !isResource(child) && !given.includes(child));
+    const around = surroundingOf(element.name, element.children);
+    return {
+      kind: "bundle",
+      id,
+      ...(description !== undefined && { description }),
+      ...containerOptions(element),
+      meta: valuesOf(meta.pairs),
+      members: element.children.filter(isResource).map((child) => this.part(child, around)),
       more: rest.map((child) => this.raw(child, [...RESOURCES, element.name])),
     };
   }

@@ -4,6 +4,7 @@
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
 import { isRecord } from "../../kernel/objects.ts";
+import type { ContainerOptions } from "../cib/container-options.ts";
 import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { didYouMean } from "../nearest.ts";
 
@@ -68,6 +69,44 @@ const collectionSchema = Type.Object(
   closed,
 );
 
+const count = Type.Integer({ minimum: 0 });
+const portSchema = Type.Union([
+  count,
+  Type.Object({ port: count, inside: Type.Optional(count) }, closed),
+  Type.Object({ range: Type.String() }, closed),
+]);
+const storageSchema = Type.Object(
+  {
+    source: Type.String(),
+    target: Type.String(),
+    perReplica: Type.Optional(Type.Boolean()),
+    options: Type.Optional(Type.String()),
+  },
+  closed,
+);
+
+const bundleSchema = Type.Object(
+  {
+    kind: Type.Literal("bundle"),
+    ...common,
+    image: Type.String(),
+    replicas: Type.Optional(count),
+    replicasPerHost: Type.Optional(count),
+    promoted: Type.Optional(count),
+    command: Type.Optional(Type.String()),
+    network: Type.Optional(Type.String()),
+    options: Type.Optional(Type.String()),
+    firstAddress: Type.Optional(Type.String()),
+    netmask: Type.Optional(count),
+    interface: Type.Optional(Type.String()),
+    controlPort: Type.Optional(count),
+    ports: Type.Optional(Type.Array(portSchema)),
+    storage: Type.Optional(Type.Array(storageSchema)),
+    resource: Type.Optional(Type.Unknown()),
+  },
+  closed,
+);
+
 const elementSchema = Type.Object(
   { kind: Type.Literal("element"), name: Type.String(), attributes: values, children: parts, at: common.at },
   closed,
@@ -113,9 +152,11 @@ export type Collection = Omit<Static<typeof collectionSchema>, "more" | "members
   readonly more: readonly Part[];
   readonly members: readonly Part[];
 };
+/** `members`: the resource inside, if there is one. */
+export type Bundle = Omit<Collection, "kind"> & ContainerOptions & { readonly kind: "bundle" };
 export type RawElement = Omit<Static<typeof elementSchema>, "children"> & { readonly children: readonly Part[] };
 export type Alert = Omit<Static<typeof alertSchema>, "more"> & { readonly more: readonly Part[] };
-export type Part = Service | Collection | RawElement | Alert;
+export type Part = Service | Collection | Bundle | RawElement | Alert;
 
 type Cluster = Static<typeof clusterSchema>;
 export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults" | "nodes"> {
@@ -130,6 +171,7 @@ export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults"
 
 const checkService = Compile(serviceSchema);
 const checkCollection = Compile(collectionSchema);
+const checkBundle = Compile(bundleSchema);
 const checkElement = Compile(elementSchema);
 const checkAlert = Compile(alertSchema);
 const checkPin = Compile(pinSchema);
@@ -178,6 +220,10 @@ function readPart(part: unknown): Part {
   if (checkCollection.Check(part)) {
     return { ...part, more: (part.more ?? []).map(readPart), members: part.members.map(readPart) };
   }
+  if (checkBundle.Check(part)) {
+    const { resource, more = [], ...options } = part;
+    return { ...options, more: more.map(readPart), members: resource === undefined ? [] : [readPart(resource)] };
+  }
   if (checkElement.Check(part)) return { ...part, children: part.children.map(readPart) };
   const kind = isRecord(part) ? part["kind"] : undefined;
   if (!isRecord(part) || typeof kind !== "string") {
@@ -185,6 +231,7 @@ function readPart(part: unknown): Part {
   }
   const subject = `${kind} "${String(part["id"] ?? part["name"])}"`;
   if (kind === "element") throw schemaError(subject, part, elementSchema, checkElement);
+  if (kind === "bundle") throw schemaError(subject, part, bundleSchema, checkBundle);
   if (kind === "alert") throw schemaError(subject, part, alertSchema, checkAlert);
   if (kind === "resource" || kind === "fence-device") throw schemaError(subject, part, serviceSchema, checkService);
   throw schemaError(subject, part, collectionSchema, checkCollection);

@@ -1,6 +1,6 @@
 // Prints a configuration as a TypeScript file, in the style of common formatters.
 
-import type { Alert, ClusterDocument, Collection, Part, RawElement, Service } from "./document.ts";
+import type { Alert, Bundle, ClusterDocument, Collection, Part, RawElement, Service } from "./document.ts";
 
 const WIDTH = 110;
 const INDENT = "  ";
@@ -93,6 +93,7 @@ class Writer {
     this.used.add(callee);
     if (part.kind === "element") return this.#element(part);
     if (part.kind === "alert") return this.#alert(part);
+    if (part.kind === "bundle") return this.#bundle(part);
     return "members" in part ? this.#collection(part, callee) : this.#service(part, callee);
   }
 
@@ -116,6 +117,16 @@ class Writer {
     return call(callee, [data(part.id), part.kind === "group" ? list(inner) : only, ...withoutEmptyEnd([options])]);
   }
 
+  #bundle(part: Bundle): Code {
+    const { kind, id, at, description, meta = {}, more, members: inner, ...containers } = part;
+    const options = members({
+      ...Object.fromEntries(Object.entries(containers).map(([name, value]) => [name, data(value)])),
+      resource: inner.map((member) => this.part(member))[0],
+      ...this.#common(part, meta),
+    });
+    return call("bundle", [data(id), options]);
+  }
+
   #alert(part: Alert): Code {
     const { id, path, to = [], about = [], failuresOnly, parameters = {}, meta = {} } = part;
     const options = members({
@@ -128,7 +139,10 @@ class Writer {
     return call("alert", [...[id, path].map(data), ...withoutEmptyEnd([options])]);
   }
 
-  #common({ description, more }: Service | Collection | Alert, meta: object): Record<string, Code | undefined> {
+  #common(
+    { description, more }: Service | Collection | Bundle | Alert,
+    meta: object,
+  ): Record<string, Code | undefined> {
     return {
       meta: data(meta),
       ...(description !== undefined && { description: data(description) }),

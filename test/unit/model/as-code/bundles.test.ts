@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
 import { bundle, cluster, type Part, resource } from "../../../../runtime/config/mod.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
-import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../../runtime/model/as-code/build.ts";
 import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
 import { readDocument } from "../../../../runtime/model/as-code/document.ts";
@@ -44,14 +44,37 @@ test("a bundle becomes Pacemaker's element, and its resource is monitored in bot
     assert.ok(xml.includes(part), `${part} in ${xml}`);
 });
 
-test("its export changes nothing when it is applied", () => {
-  const configuration = built(DATABASE);
+/** The export, which must change nothing when it is applied. */
+function exported(configuration: Element): string {
   const cib = element("cib", {}, [configuration]);
-  const file = evaluate(fileText(describeConfiguration(cib, agents), []));
-  assert.deepEqual(diffElements(configuration, configurationOf(file, cib, agents).configuration), []);
+  const text = fileText(describeConfiguration(cib, agents), []);
+  assert.deepEqual(diffElements(configuration, configurationOf(evaluate(text), cib, agents).configuration), []);
+  return text;
+}
+
+test("a bundle is exported as it was written", () => {
+  const text = exported(built(DATABASE));
+  assert.match(text, /bundle\("db", \{\s+image: "localhost\/db:1",\s+replicas: 3,\s+promoted: 1,/);
+  assert.ok(text.includes('ports: [5432, { port: 80, inside: 8080 }, { range: "7000-7010" }]'), text);
+  assert.doesNotMatch(text, /element\(/);
+});
+
+test("a bundle from XML keeps its ids, and stays an element only if it has more than the options can say", () => {
+  const exportWith = (attributes: string): string =>
+    exported(
+      parseXmlFragment(`<configuration><resources><bundle id="web"><podman image="web" options="--rm"/>
+        <network ${attributes}><port-mapping id="http" port="80"/><port-mapping id="https" port="443"/></network>
+        <storage><storage-mapping id="pages" source-dir="/srv" target-dir="/www" options="ro"/></storage>
+      </bundle></resources></configuration>`),
+    );
+  assert.match(exportWith('ip-range-start="192.0.2.30" host-netmask="24" host-interface="eth0"'), /bundle\("web"/);
+  assert.match(exportWith('add-host="false"'), /element\(\s*"bundle"/);
 });
 
 test("a misspelled option is refused", () => {
   const options = { image: "localhost/db:1", replica: 3 };
-  assert.throws(() => bundle("db", options), /unknown key "replica"/);
+  assert.throws(() => built(bundle("db", options)), /unknown key "replica".*"replicas"/);
+
+  const storage = [{ source: "/srv", target: "/data", perReplicas: true }];
+  assert.throws(() => built(bundle("db", { image: "localhost/db:1", storage })), /"storage\.0/);
 });
