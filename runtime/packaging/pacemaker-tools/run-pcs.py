@@ -108,6 +108,11 @@ def pass_on_variables():
     subprocess.Popen = Popen
 
 
+def avoid_pcsd():
+    """For a user other than root, pcs sends "pcs status" to pcsd. Its tools still run as that user here, and the node checks their access."""
+    os.getuid = lambda: 0
+
+
 def parse(arguments):
     """The values of the options by name, and the other words."""
     # pcs gives --wait an optional value, which getopt cannot express.
@@ -215,6 +220,8 @@ def main():
         settings.corosync_conf_file = in_memory(corosync_conf(status))
         # "pcs config" fails without this directory.
         settings.corosync_uidgid_dir = os.path.join(os.path.dirname(__file__), "uidgid.d")
+    if words == ["status"]:
+        avoid_pcsd()
     pass_on_variables()
     sys.argv = ["/usr/sbin/pcs", *arguments]
     runpy.run_path(original, run_name="__main__")

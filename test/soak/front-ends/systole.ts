@@ -51,7 +51,10 @@ export const SYSTOLE: Chapter = {
       has(`//nvpair[@value='${SECRET}']`),
     ),
     after((lab) => lab.sh("n1", "install -d -o nobody /run/reader"), query(`${READER} crm_mon -1`, /\* u\s.*Started/)),
-    query(`${READER} pcs status resources`, /\* u\s.*Started/),
+    query(
+      `${READER} pcs status resources; ${READER} pcs status`,
+      /\* u\s.*Started[\s\S]*Cluster name[\s\S]*\* u\s.*Started/,
+    ),
     change(`${READER} pcs stonith config`, prints(/username=u/), omits(new RegExp(SECRET))),
     change(`${READER} crm configure show xml`, prints(/id="bmc"/), omits(new RegExp(SECRET))),
     settled(refused(`${READER} pcs resource disable u`, undisturbed("u"))),
