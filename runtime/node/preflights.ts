@@ -6,6 +6,7 @@ import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
+import { implyingBundle } from "../model/cib/implied-primitives.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
@@ -320,7 +321,8 @@ export class Preflights {
 
   #resultOf({ target }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {
     const isCertain = finding.result === "ready" && finding.paths.length === 0;
-    const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(target.resource.id, before));
+    const { id } = implyingBundle(target.resource) ?? target.resource;
+    const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(id, before));
     if (result.state === "ready") return READY;
     if (result.state === "not-ready" && hasStartParameters(target.resource)) return HAS_START_PARAMETERS;
 

@@ -5,6 +5,8 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { remoteKeyRecords } from "../../runtime/model/records/cluster-secrets.ts";
+import { preflightOf } from "../../runtime/model/records/preflight.ts";
+import { momentNow } from "../../runtime/os/time-zone.ts";
 import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
@@ -102,6 +104,14 @@ test("bundles and a guest node", { skip }, async (t) => {
   assert.deepEqual([...served].sort(), ["n1", "n2"]);
   const index = served.indexOf("n2");
   const [replica, container, address = ""] = [`web-${index}`, `web-podman-${index}`, ADDRESSES[index]];
+
+  await t.test("the other node has checked the container and the address of a replica", async () => {
+    const isReady = async (id: string) => {
+      const { cib } = await cluster.client(n1).call("status", {});
+      return preflightOf(cib, id, "n1", momentNow()).state === "ready";
+    };
+    for (const id of [container, `web-ip-${address}`]) await eventually(() => isReady(id), `${id} is ready on n1`);
+  });
 
   await t.test("a replica has its own storage and key, and cannot change the program", async () => {
     const script = `echo kept > /data/file; cat /.systole/replica/remote.key; ! touch /.systole/host${PROGRAM}`;

@@ -53,7 +53,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
   const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
-  const caveat = isPartlyChecked ? ["Starts on remote nodes and of containers are not checked in advance."] : [];
+  const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {
     verdict: overallVerdict(losses),

@@ -2,17 +2,16 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
-import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { baseId } from "../../model/cib/resources.ts";
-import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import { preflightOf } from "../../model/records/preflight.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { Finding } from "./types.ts";
 import { someNames } from "./wording.ts";
 
 export const UNCHECKED = "preflight-unavailable";
+const IN_REPLICA = "It runs in a container that does not exist before.";
 
 /** A start that is not known to work. */
 export interface RiskyStart {
@@ -48,14 +47,8 @@ export function startRisk(
   const result = preflightOf(cib, primitive.id, node, moment);
   if (result.state === "ready") return undefined;
 
-  const reason = result.state === "unknown" ? whyUnchecked(cib, moment, primitive.id, node) : undefined;
-  return { action, service, node, ...result, ...(reason !== undefined && { state: "unchecked", reason }) };
-}
-
-function whyUnchecked(cib: Element, moment: Moment, resource: string, node: string): string | undefined {
-  if (remoteNodes(cib).get(node)?.kind === "bundle") return "The replicas of bundles run no preflight checks.";
-  const isImplicit = !primitivesById(configurationAt(cib, moment)).has(baseId(resource));
-  return isImplicit ? "The containers and addresses of bundles have no preflight check." : undefined;
+  const isInReplica = result.state === "unknown" && remoteNodes(cib).get(node)?.kind === "bundle";
+  return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };
 }
 
 export function unreadyReason({ node, reason }: RiskyStart): Finding {

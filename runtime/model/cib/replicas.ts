@@ -1,6 +1,7 @@
 // The replicas of a bundle: their number, names and addresses.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { countOf } from "../values/score.ts";
 
 /** What the parameters of a container with a resource inside name. node/remote/replica-containers.ts replaces both. */
@@ -40,6 +41,14 @@ export function replicaHosts(bundle: Element, engine: Element): ReplicaHost[] {
     hosts.push({ name: `${id}-${index}`, ip, container: `${id}-${engine.name}-${index}` });
   }
   return hosts;
+}
+
+/** The id and the parameters of the implicit IPaddr2 resource. `network`: the attributes of the bundle's <network>. */
+export function replicaAddress(bundle: string, ip: string, network: Element["attributes"]) {
+  return {
+    id: `${bundle}-ip-${ip.replaceAll(/[:/]/g, ".")}`,
+    parameters: { ip, ...given({ nic: network["host-interface"] }), cidr_netmask: network["host-netmask"] ?? "32" },
+  };
 }
 
 /** Skips the addresses that end in .0 and .255. Only IPv4 has a range. */

@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
 import { configurationAt } from "../cib/configuration.ts";
+import { implyingBundle } from "../cib/implied-primitives.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
@@ -75,7 +76,8 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
     const lineage = lineageOf(resource);
     if (resource.config.attributes["class"] === "stonith" || isDisabled(resource)) continue;
     if (agentOf(resource) === REMOTE_AGENT) continue;
-    if (lineage.some((one) => one.config.name === "bundle" || banned.has(one.id))) continue;
+    if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
+    if (lineage.some((one) => banned.has(one.id))) continue;
     if (!symmetric && !lineage.some((one) => allowed.has(one.id))) continue;
     if (exclusive.get(lineage.at(-1)?.id ?? id) === false) continue;
 

@@ -5,6 +5,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
+import { impliedPrimitives } from "../cib/implied-primitives.ts";
 import type { Moment } from "../cib/moment.ts";
 import { parametersByNode } from "../cib/node-attributes.ts";
 import {
@@ -58,10 +59,12 @@ const REASONS_CHARACTERS = 48 * 1024;
 const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
 
-/** All primitives by id, in document order. */
+/** All primitives by id, in document order. The containers and addresses of bundles are among them. */
 export const primitivesById = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
   const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+  const primitives = tops
+    .map((top) => readResource(configuration, top))
+    .flatMap((top) => [...impliedPrimitives(configuration, top), ...primitivesOf(top)]);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
 

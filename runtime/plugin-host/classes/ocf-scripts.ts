@@ -8,6 +8,7 @@ import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
 import { apiVariables, type OcfAgents, REASON_PREFIX } from "./installed-ocf-agents.ts";
+import { checkPodmanImage } from "./podman-image.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 
 /** An operation attribute that agents get without a prefix. */
@@ -49,7 +50,8 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
 
       const variables = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf({ ...call, intervalMs: 0 }) };
       const result = await run(found.path, [VALIDATE], { ...variables, ...VALIDATION_VARIABLES });
-      return validationResult(result.code, redact(reasonOf(result), notesOf(metadata)));
+      const validation = validationResult(result.code, redact(reasonOf(result), notesOf(metadata)));
+      return validation === "ready" ? await checkPodmanImage(call, run) : validation;
     },
   };
 }

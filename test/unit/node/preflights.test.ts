@@ -116,6 +116,22 @@ test("only what could be placed here and does not run here is checked", async ()
   assert.deepEqual(["idle", "active", "banned"].map(node.state), ["ready", "ready", "unknown"]);
 });
 
+test("the containers and addresses of a bundle are checked where it may run, and its resource is not", async () => {
+  const bundle = (id, image) =>
+    `<bundle id="${id}"><podman image="${image}" replicas="2"/><network ip-range-start="192.0.2.30"/>${primitive(`in-${id}`)}</bundle>`;
+  const constraints = '<rsc_location id="a" rsc="banned" node="n1" score="-INFINITY"/>';
+  const node = start({ resources: bundle("web", "web:1") + bundle("banned", "web:1"), constraints }, (id) =>
+    id === "web-podman-1" ? lacks("file") : { result: "ready", paths: [] },
+  );
+  await node.pass(1.5 * ROUND_MS);
+  const ids = ["web-ip-192.0.2.30", "web-ip-192.0.2.31", "web-podman-0", "web-podman-1"];
+  assert.deepEqual([...new Set(node.checked)].sort(), ids);
+  assert.deepEqual(ids.map(node.state), ["ready", "ready", "ready", "not-ready"]);
+
+  node.change({ resources: bundle("web", "web:2") });
+  assert.equal(node.state("web-podman-0"), "unknown", "a result is about one image");
+});
+
 test("rounds repeat, and write only when a result changes", async () => {
   let [pid, isBroken] = [100, true];
   const node = start({ resources: primitive("app") }, () => {

@@ -5,6 +5,7 @@ import {
   engineOf,
   promotedReplicas,
   type ReplicaHost,
+  replicaAddress,
   replicaCount,
   replicaHosts,
 } from "../../../model/cib/replicas.ts";
@@ -111,9 +112,8 @@ function replicaOf({ environment, resource, blueprint, content }: Parts, host: R
 
 function addressSketch(bundle: string, ip: string, network: Blueprint["network"]): Sketch {
   return {
-    id: `${bundle}-ip-${ip.replaceAll(/[:/]/g, ".")}`,
+    ...replicaAddress(bundle, ip, network),
     agent: { class: "ocf", provider: "heartbeat", type: "IPaddr2" },
-    parameters: { ip, nic: network["host-interface"], cidr_netmask: network["host-netmask"] ?? "32" },
     operations: [MONITOR],
   };
 }

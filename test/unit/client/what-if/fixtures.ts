@@ -140,8 +140,12 @@ export function snapshotOf(cluster: Cluster, changes: Partial<JoinedReport> = {}
 }
 
 /** With all that the members report: "power" reads each node as on, and every preflight is ready, except on the nodes of `preflights`. */
-export function observedSnapshot(cluster: Cluster, preflights: Readonly<Record<string, Preflight>> = {}): Snapshot {
-  const { report, events } = snapshotOf(cluster);
+export function observedSnapshot(
+  cluster: Cluster,
+  preflights: Readonly<Record<string, Preflight>> = {},
+  changes: Partial<Snapshot["report"]> = {},
+): Snapshot {
+  const { report, events } = snapshotOf(cluster, changes);
   const moment = momentAt(report.epochMs);
   const primitives = [...primitivesById(configurationAt(report.cib, moment)).values()];
   const edits = report.nodes.flatMap(({ id, name }) => {

@@ -6,11 +6,22 @@ import { asLostNode } from "../../../../runtime/client/what-if/remote-nodes.ts";
 import { runTransition } from "../../../../runtime/compat/simulate/run-transition.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { remoteNodes } from "../../../../runtime/model/cib/remote-nodes.ts";
+import type { Preflight } from "../../../../runtime/model/records/preflight.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
-import { GUEST, member, type Parts, power, R1, remote, remoteCib, resource } from "../../model/status/remote-cibs.ts";
-import { settledCluster, snapshotOf } from "./fixtures.ts";
+import {
+  BUNDLE,
+  GUEST,
+  member,
+  type Parts,
+  power,
+  R1,
+  remote,
+  remoteCib,
+  resource,
+} from "../../model/status/remote-cibs.ts";
+import { observedSnapshot, settledCluster, snapshotOf } from "./fixtures.ts";
 
 const members = settledCluster({ resources: "" });
 
@@ -86,4 +97,25 @@ test("a start on a remote node that has reported no preflight is a doubt", () =>
 
   const { verdict, faults, losses } = runToCompletion(assess(snapshot(parts)));
   assert.deepEqual([verdict, faults, losses.map(({ node }) => node)], ["unknown", [], ["n1", "n2", "n3", "r1", "r2"]]);
+});
+
+test("the preflight of its containers decides whether a bundle fails over, and its resource is only a warning", () => {
+  const states = [
+    member(1, ["box-ip-192.0.2.20", "box-podman-0", "box-0"]),
+    member(2, ["power"]),
+    member(3),
+    remote("box-0", ["inner"]),
+  ];
+  const cib = settled(remoteCib({ resources: [power("n1 n2 n3"), BUNDLE], constraints: "", states }));
+  const assessed = (result: Preflight) =>
+    runToCompletion(assess(observedSnapshot(members, { n2: result, n3: result }, { cib })));
+
+  assert.equal(assessed({ state: "ready" }).verdict, "survives");
+  assert.equal(assessed({ state: "unknown", reason: "It has to pull the image." }).verdict, "unknown");
+  const { verdict, faults } = assessed({ state: "not-ready", reason: "No Podman." });
+  assert.notEqual(verdict, "survives");
+  assert.deepEqual(
+    faults.map(({ code, node }) => `${code} ${node}`),
+    ["preflight n2", "preflight n3"],
+  );
 });
