@@ -4,6 +4,7 @@
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { isPartialView } from "./acl/partial.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
@@ -96,6 +97,7 @@ export function* statusSteps(
     configured,
     fencing,
     isClusterInMaintenance: properties.maintenance,
+    isPartial: isPartialView(cib),
   };
   const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
   const coordinator = coordinatorName(cib, quorumState, nodes);
@@ -104,7 +106,9 @@ export function* statusSteps(
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
   const shown = withReports(withUncleanMarks(histories, statuses), nodes);
-  const tree = yield* resourceTree(configured.tree, shown, remotes);
+  const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
+    ({ orphan }) => !(orphan && remoteContext.isPartial),
+  );
   const risks = nodeRisks(statuses, devices > 0).map(({ text }) => text);
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",

@@ -1,6 +1,7 @@
 // The status and the events for a user who may read only a part of the CIB.
 
 import { given } from "../../kernel/objects.ts";
+import { withHiddenHistory } from "../../model/acl/histories.ts";
 import type { Privileges } from "../../model/acl/privileges.ts";
 import type { ApiParams, StatusReport } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
@@ -14,6 +15,11 @@ export async function limitedStatus(
     throw denial(name, privileges, "read the status: it needs read access to <cib>, the nodes and their states");
 
   const report = await call("status", params);
+  const cib = privileges.markedView(report.cib);
+  const obscured = withHiddenHistory(report.cib, cib);
+  if (obscured !== undefined)
+    throw denial(name, privileges, `read the status: it needs read access to the operation history of ${obscured}`);
+
   const { cluster, node, epochMs, nodes, standing, quorum, pending, acceptsLoss, longestLagMs, stopping } = report;
   return {
     cluster,
@@ -28,7 +34,7 @@ export async function limitedStatus(
       quorum,
       pending: pending && visibleWork(privileges, pending, report),
     }),
-    cib: privileges.markedView(report.cib),
+    cib,
     transport: { name: report.transport.name, links: [], peers: [] },
     plugins: { confinement: report.plugins.confinement, held: report.plugins.held, used: [] },
     inFlight: [],

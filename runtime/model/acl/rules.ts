@@ -4,6 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configSection } from "../cib/sections.ts";
 import { type Condition, parseSelector, type Step } from "../xpath/parse.ts";
+import { impliedByTag } from "./histories.ts";
 import { type Extent, tagView, VIEW_PREFIX } from "./tag-view.ts";
 
 /** First feature level that enforces ACLs. */
@@ -50,7 +51,9 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
   const acls = configSection(cib, "acls");
   const rulesOfAll = (subjects: readonly Element[]): Rule[] =>
     [...new Set(subjects.flatMap(roleIdsOf))].flatMap((id) =>
-      childrenNamed(childNamed(acls, "acl_role", id), "acl_permission").flatMap(rulesIn),
+      childrenNamed(childNamed(acls, "acl_role", id), "acl_permission").flatMap((permission) =>
+        rulesIn(cib, permission),
+      ),
     );
 
   const allGroups = childrenNamed(acls, "acl_group");
@@ -63,18 +66,27 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
   return [...own, ...possible];
 }
 
-const parsed = new WeakMap<Element, readonly Rule[]>();
+/** By permission, for the <configuration> that it was last read in. */
+const parsed = new WeakMap<Element, { readonly configuration: Element | undefined; readonly rules: readonly Rule[] }>();
 
-function rulesIn(permission: Element): readonly Rule[] {
-  const rules = parsed.get(permission) ?? viewRules(permission) ?? [ruleOf(permission)];
-  parsed.set(permission, rules);
+function rulesIn(cib: Element, permission: Element): readonly Rule[] {
+  const [configuration, known] = [childNamed(cib, "configuration"), parsed.get(permission)];
+  if (known !== undefined && known.configuration === configuration) return known.rules;
+
+  const rules = viewRules(cib, permission) ?? [ruleOf(permission)];
+  parsed.set(permission, { configuration, rules });
   return rules;
 }
 
-function viewRules({ attributes: { id = "", kind, xpath } }: Element): Rule[] | undefined {
+function viewRules(cib: Element, { attributes: { id = "", kind, xpath } }: Element): Rule[] | undefined {
   if (!id.startsWith(VIEW_PREFIX) || kind !== "read" || xpath !== "/cib") return undefined;
 
-  const view = tagView(id.slice(VIEW_PREFIX.length));
+  const tag = id.slice(VIEW_PREFIX.length);
+  // A quote would end the literal that holds the id.
+  const view = tagView(
+    tag,
+    impliedByTag(cib, tag).filter((one) => !one.includes("'")),
+  );
   return (["element", "subtree"] as const).flatMap((shows) =>
     view[shows].map((path) => ({ id, kind, shows, paths: parseSelector(path) })),
   );

@@ -15,8 +15,11 @@ export type Extent = "element" | "subtree";
 
 const CONFIGURATION = "/cib/configuration";
 const NODE_STATE = "/cib/status/node_state";
-const DEVICES = `${CONFIGURATION}/resources//primitive[@class='stonith']`;
-/** Without these, a fence device that is meant to be stopped would count as an outage. */
+const IS_CONNECTION = "@provider='pacemaker' and @type='remote'";
+/** Fence devices and the connections of remote nodes. The state of the nodes depends on them. */
+const DEVICES = `${CONFIGURATION}/resources//primitive[@class='stonith' or ${IS_CONNECTION}]`;
+const CONNECTION_PARAMETERS = ["server", "addr", "port"];
+/** Without these, a device that is meant to be stopped would count as an outage. */
 const DEVICE_OPTIONS = ["target-role", "is-managed", "maintenance"];
 /** The names of the node attributes that are about one resource begin with these. */
 const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
@@ -48,8 +51,8 @@ export function tagWrites(tag: string): { readonly operate: string; readonly mov
   };
 }
 
-/** The resources with their history, and what a status needs of the cluster around them. */
-export function tagView(tag: string): Readonly<Record<Extent, readonly string[]>> {
+/** The resources with their history, and what a status needs of the cluster around them. `implied`: the ids of their implicit resources. */
+export function tagView(tag: string, implied: readonly string[]): Readonly<Record<Extent, readonly string[]>> {
   const { resources, isOwn, locations } = pathsOf(tag);
   const isShown = (id: string): string => `${isOwn(id)} or ${id}=${DEVICES}/@id`;
   const isInstance = (id: string): string => `${isShown(id)} or ${isShown(`substring-before(${id},':')`)}`;
@@ -69,8 +72,13 @@ export function tagView(tag: string): Readonly<Record<Extent, readonly string[]>
       `${CONFIGURATION}/rsc_defaults | ${CONFIGURATION}/op_defaults | ${CONFIGURATION}/tags/tag[@id='${tag}']`,
       `${resources} | ${locations}`,
       `${DEVICES}/meta_attributes/nvpair[${hasAnyName(DEVICE_OPTIONS)}]`,
+      `${CONFIGURATION}/resources//primitive[${IS_CONNECTION}]/instance_attributes/nvpair[${hasAnyName(CONNECTION_PARAMETERS)}]`,
       `${CONFIGURATION}/resources/template[@id=${resources}/@template or @id=${resources}//primitive/@template]`,
       `${NODE_STATE}/lrm/lrm_resources/lrm_resource[${isInstance("@id")}]`,
+      ...implied.flatMap((id) => [
+        `${NODE_STATE}/lrm/lrm_resources/lrm_resource[@id='${id}']`,
+        `${attributes}[${startsWithAny("@name", [`fail-count-${id}#`, `last-failure-${id}#`])}]`,
+      ]),
       ...RESOURCE_ATTRIBUTES.map((prefix) => {
         const rest = `substring-after(@name,'${prefix}')`;
         return `${attributes}[${isInstance(rest)} or ${isShown(`substring-before(${rest},'#')`)}]`;

@@ -16,6 +16,8 @@ export interface RemoteContext {
   readonly configured: Configured;
   readonly fencing: boolean;
   readonly isClusterInMaintenance: boolean;
+  /** ACLs hide a part of the CIB, so what seems deleted may only be hidden. */
+  readonly isPartial: boolean;
 }
 
 interface Evidence extends RemoteContext {
@@ -65,6 +67,8 @@ export function withRemoteStates(
 
 function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
   const remote = evidence.remotes.get(node.name);
+  if (remote === undefined && evidence.isPartial) return node;
+
   const host = remote?.host;
   const { connection: state, ...verdict } =
     host === undefined ? judgeRemote(node, evidence) : judgeGuest(node, host, evidence);

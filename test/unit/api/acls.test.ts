@@ -11,17 +11,19 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { setProperty } from "../../../runtime/client/options.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 import { FakeNode } from "../cli/fake-node.ts";
-import { cibForAnn, sampleCib } from "../model/acl/sample.ts";
+import { cibForAnn, role, sampleCib } from "../model/acl/sample.ts";
+import { BUNDLE, GUEST, member, R1, remote, remoteCib, resource } from "../model/status/remote-cibs.ts";
 
 function identity(name: string, actsAs?: string): Identity {
   return { caller: { role: "change", uid: name === "root" ? 0 : 54_001, user: `${name}@n1` }, groupIds: [], actsAs };
@@ -160,6 +162,51 @@ test("a deletion that would be refused stops nothing, and its preview says so", 
 
   const { session } = await sessionOfAnn(t, cibForAnn(...writer, 'deny reference="mail"'));
   assert.doesNotMatch((await (await deleteResources(session, "site")).preview()).warnings.join(), /refused/);
+});
+
+test("the status is refused if it would show a resource without its history", async (t) => {
+  const { node, session } = await sessionOfAnn(t, sampleCib());
+  const statusWith = async (denied: string) => {
+    node.cib = cibForAnn('read xpath="/cib"', `deny ${denied}`);
+    return clusterStatus((await session.call("status", {})).cib);
+  };
+  for (const denied of ['xpath="//lrm"', `xpath="//lrm_resource[@id='db']"`, 'reference="db_last_0"'])
+    await assert.rejects(statusWith(denied), { code: "not-allowed", message: /history of db/ });
+  assert.equal((await statusWith('reference="db"')).resources.length, 2);
+});
+
+test("the role of a tag sees the true state of bundles, and of services on remote and guest nodes", async (t) => {
+  const whole = remoteCib({
+    properties: { "enable-acl": "true" },
+    resources: [R1, GUEST, BUNDLE, ...["web", "till", "mail"].map((id) => resource(id))],
+    states: [
+      member(1, ["r1", "vm", "g1", "mail"]),
+      member(2, ["box-ip-192.0.2.20", "box-podman-0", "box-0"]),
+      remote("r1", ["web"]),
+      remote("g1", ["till"]),
+      remote("box-0", ["inner"]),
+    ],
+  });
+  const tagged = ["box", "web", "till"];
+  const tags = `<tags><tag id="shop">${tagged.map((id) => `<obj_ref id="${id}"/>`).join("")}</tag></tags>`;
+  const cib = withTag(parseXml(formatXml(whole).replace("</configuration>", `${tags}</configuration>`)));
+  const summary = (from: Element, ids: readonly string[]) => {
+    const { nodes, resources } = clusterStatus(from);
+    return [nodes.map(({ name, state }) => `${name} ${state}`).sort(), resources.filter(({ id }) => ids.includes(id))];
+  };
+
+  const { node, session } = await sessionOfAnn(t, cib);
+  const { cib: view } = await session.call("status", {});
+  assert.deepEqual(summary(view, [...tagged, "r1", "vm", "g1", "mail"]), summary(cib, [...tagged, "r1"]));
+
+  // The history of a resource whose definition alone is hidden.
+  node.cib = parseXml(
+    formatXml(cib).replace(
+      "</acls>",
+      `${role("r", ['read xpath="//status"'])}<acl_target id="ann"><role id="r"/></acl_target></acls>`,
+    ),
+  );
+  assert.ok(!clusterStatus((await session.call("status", {})).cib).resources.some(({ orphan }) => orphan));
 });
 
 test("a user who cannot read the roles is not told that there are none", async (t) => {
