@@ -19,7 +19,8 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   const { name, state, leftRunning, reason, connection } = node;
   if (leftRunning !== undefined) {
     const title = `${name} is ${leftRunningText(leftRunning)}`;
-    const fix = `Start Systole on ${name}. Until then, nothing monitors them.`;
+    const enable = connection === undefined ? "" : ", and enable its connection if that is disabled";
+    const fix = `Start Systole on ${name}${enable}. Until then, nothing monitors them.`;
     const command = connection === undefined ? START_NODE : START_DAEMON;
     return [{ code: "node-left-running", level: 1, title, fix, command, node: name }];
   }

@@ -101,7 +101,7 @@ function rowBonds(service: Service, row: Row, isSplit: boolean): Bond[] {
 }
 
 /** Binds each resource to the machine or container that hosts it. */
-function hostBonds({ instances, links }: Cluster): Bond[] {
+function hostBonds({ instances, links, definitions }: Cluster): Bond[] {
   const hosted = instances.filter(({ primitive }) => primitive.hostedBy !== undefined);
   if (hosted.length === 0) return [];
 
@@ -113,7 +113,10 @@ function hostBonds({ instances, links }: Cluster): Bond[] {
     if (host === undefined || (inBundle && instance.primitive.implicit !== "connection")) return [];
     // What a guest's machine hosts runs on the guest node, not beside the machine.
     if (machines.has(host) && instance.primitive.connectsTo === undefined) return [];
-    return [implicitBond("host", instance, host, inBundle ? CONNECTION_AFFINITY : INFINITY)];
+
+    // The node that the machine is about to leave may take no new resource.
+    const isInterim = definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
+    return [implicitBond("host", instance, host, inBundle || isInterim ? CONNECTION_AFFINITY : INFINITY)];
   });
 }
 
