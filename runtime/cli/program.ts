@@ -15,58 +15,83 @@ const MAX_HELP_WIDTH = 110;
 /** The names of top-level commands, separated by spaces, and what defines them. */
 type Entry = readonly [names: string, define: (io: CliIo) => Promise<Command | Command[]>];
 
-/** In the order of the help. */
-const COMMANDS: readonly Entry[] = [
-  ["status", async (io) => (await import("./commands/status/command.ts")).statusCommand(io)],
-  ["quorum", async (io) => (await import("./commands/quorum/command.ts")).quorumCommand(io)],
-  ["events", async (io) => (await import("./commands/events/command.ts")).eventsCommand(io)],
-  ["incident", async (io) => (await import("./commands/incident/command.ts")).incidentCommand(io)],
-  ["availability", async (io) => (await import("./commands/incident/command.ts")).availabilityCommand(io)],
-  ["doctor", async (io) => (await import("./commands/doctor/command.ts")).doctorCommand(io)],
-  ["report", async (io) => (await import("./report/command.ts")).reportCommand(io)],
-  ["web", async (io) => (await import("./commands/web/command.ts")).webCommand(io)],
-  ["cluster", async (io) => (await import("./commands/cluster/command.ts")).clusterCommand(io)],
-  ["resource", async (io) => (await import("./commands/resource/command.ts")).resourceCommand(io)],
-  ["standby online maintenance stop", async (io) => (await import("./commands/node/command.ts")).nodeCommands(io)],
-  ["member", async (io) => (await import("./commands/member/command.ts")).memberCommand(io)],
-  ["remote", async (io) => (await import("./commands/remote/command.ts")).remoteCommand(io)],
-  ["attribute", async (io) => (await import("./commands/node/command.ts")).attributeCommand(io)],
-  ["property", async (io) => (await import("./commands/options/command.ts")).propertyCommand(io)],
-  ["defaults", async (io) => (await import("./commands/options/command.ts")).defaultsCommand(io)],
-  ["constraint", async (io) => (await import("./commands/constraint/command.ts")).constraintCommand(io)],
-  ["tag", async (io) => (await import("./commands/tag/command.ts")).tagCommand(io)],
-  ["ticket", async (io) => (await import("./commands/ticket/command.ts")).ticketCommand(io)],
-  ["alert", async (io) => (await import("./commands/alert/command.ts")).alertCommand(io)],
-  ["acl", async (io) => (await import("./commands/acl/command.ts")).aclCommand(io)],
-  ["secret", async (io) => (await import("./commands/secret/command.ts")).secretCommand(io)],
-  ["fence", async (io) => (await import("./commands/node/command.ts")).fenceCommand(io)],
-  ["fence-device", async (io) => (await import("./commands/fence-device/command.ts")).deviceCommand(io)],
-  ["fencing", async (io) => (await import("./commands/fencing/command.ts")).fencingCommand(io)],
-  ["cib", async (io) => (await import("./commands/cib/command.ts")).cibCommand(io)],
-  ["config", async (io) => (await import("./config/command.ts")).configCommand(io)],
-  ["simulate", async (io) => lazySimulateCommand(io)],
-  ["explain", async (io) => (await import("./explain/command.ts")).explainCommand(io)],
-  ["what-if", async (io) => (await import("./commands/what-if/command.ts")).whatIfCommand(io)],
-  ["plugin", async (io) => (await import("./commands/plugin/command.ts")).pluginCommand(io)],
-  ["node", async (io) => (await import("./commands/files.ts")).nodeCommand(io)],
-  ["arbiter", async (io) => (await import("./commands/arbiter/command.ts")).arbiterCommand(io)],
-  ["key", async (io) => (await import("./commands/files.ts")).keyCommand(io)],
-  ["backup restore", async (io) => (await import("./commands/files.ts")).backupCommands(io)],
-  ["new", async (io) => (await import("./commands/project.ts")).newCommand(io)],
-  ["vendor", async (io) => (await import("./commands/project.ts")).vendorCommand(io)],
-  ["agent", async (io) => (await import("./agent/command.ts")).agentCommand(io)],
-  ["conform", async (io) => (await import("./commands/conform/command.ts")).conformCommand(io)],
-  ["dev", async (io) => (await import("./commands/dev/command.ts")).devCommand(io)],
-  ["docs", async (io) => (await import("./docs/command.ts")).docsCommand(io)],
-  ["migrate", async (io) => (await import("./commands/migrate/command.ts")).migrateCommand(io)],
-  ["import", async (io) => (await import("./import/command.ts")).importCommand(io)],
-  ["export", async (io) => (await import("./commands/export/command.ts")).exportCommand(io)],
-  ["demo", async () => (await import("./demo/command.ts")).demoCommand()],
-  [
-    "completion",
-    async (io) => (await import("./completion/command.ts")).completionCommand(io, (name) => outline(io, name)),
+/** By the headings of the help, in its order. */
+const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
+  "Daily operation": [
+    ["status", async (io) => (await import("./commands/status/command.ts")).statusCommand(io)],
+    ["resource", async (io) => (await import("./commands/resource/command.ts")).resourceCommand(io)],
+    ["standby online maintenance stop", async (io) => (await import("./commands/node/command.ts")).nodeCommands(io)],
+    ["events", async (io) => (await import("./commands/events/command.ts")).eventsCommand(io)],
+    ["web", async (io) => (await import("./commands/web/command.ts")).webCommand(io)],
   ],
-];
+  Diagnosis: [
+    ["doctor", async (io) => (await import("./commands/doctor/command.ts")).doctorCommand(io)],
+    ["incident", async (io) => (await import("./commands/incident/command.ts")).incidentCommand(io)],
+    ["availability", async (io) => (await import("./commands/incident/command.ts")).availabilityCommand(io)],
+    ["quorum", async (io) => (await import("./commands/quorum/command.ts")).quorumCommand(io)],
+    ["explain", async (io) => (await import("./explain/command.ts")).explainCommand(io)],
+    ["what-if", async (io) => (await import("./commands/what-if/command.ts")).whatIfCommand(io)],
+    ["simulate", async (io) => lazySimulateCommand(io)],
+    ["report", async (io) => (await import("./report/command.ts")).reportCommand(io)],
+  ],
+  Configuration: [
+    ["constraint", async (io) => (await import("./commands/constraint/command.ts")).constraintCommand(io)],
+    ["tag", async (io) => (await import("./commands/tag/command.ts")).tagCommand(io)],
+    ["attribute", async (io) => (await import("./commands/node/command.ts")).attributeCommand(io)],
+    ["property", async (io) => (await import("./commands/options/command.ts")).propertyCommand(io)],
+    ["defaults", async (io) => (await import("./commands/options/command.ts")).defaultsCommand(io)],
+    ["alert", async (io) => (await import("./commands/alert/command.ts")).alertCommand(io)],
+    ["ticket", async (io) => (await import("./commands/ticket/command.ts")).ticketCommand(io)],
+    ["secret", async (io) => (await import("./commands/secret/command.ts")).secretCommand(io)],
+    ["acl", async (io) => (await import("./commands/acl/command.ts")).aclCommand(io)],
+    ["cib", async (io) => (await import("./commands/cib/command.ts")).cibCommand(io)],
+    ["config", async (io) => (await import("./config/command.ts")).configCommand(io)],
+    ["plugin", async (io) => (await import("./commands/plugin/command.ts")).pluginCommand(io)],
+  ],
+  Fencing: [
+    ["fence-device", async (io) => (await import("./commands/fence-device/command.ts")).deviceCommand(io)],
+    ["fencing", async (io) => (await import("./commands/fencing/command.ts")).fencingCommand(io)],
+    ["fence", async (io) => (await import("./commands/node/command.ts")).fenceCommand(io)],
+  ],
+  "Clusters and nodes": [
+    ["demo", async () => (await import("./demo/command.ts")).demoCommand()],
+    ["cluster", async (io) => (await import("./commands/cluster/command.ts")).clusterCommand(io)],
+    ["member", async (io) => (await import("./commands/member/command.ts")).memberCommand(io)],
+    ["remote", async (io) => (await import("./commands/remote/command.ts")).remoteCommand(io)],
+    ["key", async (io) => (await import("./commands/files.ts")).keyCommand(io)],
+    ["backup restore", async (io) => (await import("./commands/files.ts")).backupCommands(io)],
+    ["node", async (io) => (await import("./commands/files.ts")).nodeCommand(io)],
+    ["arbiter", async (io) => (await import("./commands/arbiter/command.ts")).arbiterCommand(io)],
+  ],
+  Migration: [
+    ["migrate", async (io) => (await import("./commands/migrate/command.ts")).migrateCommand(io)],
+    ["import", async (io) => (await import("./import/command.ts")).importCommand(io)],
+    ["export", async (io) => (await import("./commands/export/command.ts")).exportCommand(io)],
+  ],
+  "Plugin development": [
+    ["new", async (io) => (await import("./commands/project.ts")).newCommand(io)],
+    ["agent", async (io) => (await import("./agent/command.ts")).agentCommand(io)],
+    ["conform", async (io) => (await import("./commands/conform/command.ts")).conformCommand(io)],
+    ["dev", async (io) => (await import("./commands/dev/command.ts")).devCommand(io)],
+    ["docs", async (io) => (await import("./docs/command.ts")).docsCommand(io)],
+    ["vendor", async (io) => (await import("./commands/project.ts")).vendorCommand(io)],
+  ],
+  Help: [
+    [
+      "completion",
+      async (io) => (await import("./completion/command.ts")).completionCommand(io, (name) => outline(io, name)),
+    ],
+  ],
+};
+
+const COMMANDS = Object.values(GROUPS).flat();
+
+/** Scripts find the commands under "Commands:", up to the next heading that ends with a colon. */
+function headingOf(entry: Entry): string {
+  const groups = Object.entries(GROUPS);
+  const [heading] = groups.find(([, entries]) => entries.includes(entry)) ?? [];
+  return heading === groups[0]?.[0] ? `Commands:\n\n${heading}` : `${heading}`;
+}
 
 function entryOf(name: string | undefined): Entry | undefined {
   return COMMANDS.find(([names]) => names.split(" ").some((each) => each === name));
@@ -92,8 +117,10 @@ export async function createProgram(io: CliIo, entries = COMMANDS): Promise<Comm
   const program = new Command("systole")
     .description("Keeps services alive on a set of machines.")
     .version(buildVersion());
-  const commands = await Promise.all(entries.map(([, define]) => define(io)));
+  const commands = await Promise.all(entries.map((entry) => commandsOf(entry, io)));
   for (const command of commands.flat()) program.addCommand(command);
+  program.commandsGroup("Help").helpCommand(true);
+
   program
     .addHelpText("after", aliasHelp([]))
     .addHelpText(
@@ -104,6 +131,11 @@ export async function createProgram(io: CliIo, entries = COMMANDS): Promise<Comm
     commandAt(program, withoutAlias([name]))?.addHelpText("after", aliasHelp([name]));
   for (const command of withMembers(program)) offerForce(command);
   return program;
+}
+
+async function commandsOf(entry: Entry, io: CliIo): Promise<Command[]> {
+  const [, define] = entry;
+  return [await define(io)].flat().map((command) => command.helpGroup(headingOf(entry)));
 }
 
 /** A placeholder that forwards its arguments: the real command needs the scheduler, which is large. */

@@ -14,6 +14,13 @@ test("the table has the names of all commands", async () => {
   assert.deepEqual(namesIn(await outline(SILENT, undefined)), namesIn(whole));
 });
 
+test("the help lists each command once, in groups under one heading", () => {
+  const [, list = ""] = whole.helpInformation().split("\nCommands:\n");
+  assert.deepEqual(list.match(/(?<=^ {2})[a-z-]+/gm), [...namesIn(whole), "help"]);
+  assert.doesNotMatch(list, /^\S.*:$/m);
+  assert.ok(list.split("\n\n").length > 5);
+});
+
 test("a command that is loaded alone is the same as in the whole program", async () => {
   for (const command of whole.commands) {
     const alone = commandAt(await outline(SILENT, command.name()), [command.name()]);

@@ -3,8 +3,8 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { errorIn, warningIn } from "../define/problems.ts";
 import type { Problem } from "../result.ts";
-import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
-import type { Observation } from "./state.ts";
+import { hasEpoch, hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
+import type { Instance, Observation } from "./state.ts";
 
 export function problemsOf(observation: Observation): Problem[] {
   return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby, heldByLock], (find) => find(observation));
@@ -18,9 +18,14 @@ function missingDevice(observation: Observation): Problem[] {
   return [{ severity: "error", code: "no-fence-device", text }];
 }
 
-function multiplyActive({ instances, definitions }: Observation): Problem[] {
+/** A daemon obeys only the latest of its connections. */
+function hasSingleOwner(instance: Instance, links: Observation["links"]): boolean {
+  return [...links].some(([node, { connection }]) => connection === instance && hasEpoch(node));
+}
+
+function multiplyActive({ instances, definitions, links }: Observation): Problem[] {
   return instances
-    .filter((instance) => instance.multiplyActive && !instance.removed)
+    .filter((instance) => instance.multiplyActive && !instance.removed && !hasSingleOwner(instance, links))
     .map(({ id, active, primitive }) => {
       const nodes = active.map(({ node }) => node.name).join(", ");
       if (definitions.properties.unfenced) {

@@ -4,11 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
+import { type LeaseSend, RemoteWaits } from "../../../../runtime/services/watchdog/remote/waits.ts";
 import { ATTACHED, member, power, R1, remote, remoteCib } from "../../model/status/remote-cibs.ts";
 import { configuration, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const device = (id: string, type: string, hosts: string): string =>
   `<primitive id="${id}" class="stonith" type="${type}"><instance_attributes id="${id}-a"><nvpair id="${id}-h" name="pcmk_host_list" value="${hosts}"/></instance_attributes></primitive>`;
+
+/** Nothing fences n1. */
+const WATCHDOG = device("power", "systole:dummy", "n2 n3") + device("dog", "systole:watchdog", "r1");
 
 /** `web` runs on r1, which n1 owns. n1 is also the coordinator. */
 function running(devices?: string): RemoteCluster {
@@ -38,20 +42,28 @@ test("an owner without quorum stops the services if no majority takes over", () 
   assert.deepEqual(cluster.where("web"), []);
 });
 
-test("a node gets its lease again when the coordinator that was fencing it steps down", () => {
-  const cluster = running(device("power", "systole:dummy", "n2 n3") + device("dog", "systole:watchdog", "r1"));
+test("a coordinator that steps down cancels its fence of a remote node", () => {
+  const cluster = running(WATCHDOG);
   cluster.input(1, { type: "request", request: { id: "f", who: "test", request: "fence", node: "r1", action: "off" } });
   cluster.run(1_000);
-  cluster.cut.add(1).add(2).add(3);
   cluster.view([1]);
   cluster.view([2, 3]);
-  cluster.run(10_000, () => cluster.resetsMs.length > 0);
+  cluster.run(100);
 
   cluster.view([1, 2, 3]);
-  cluster.startDaemon({ boots: true });
-  cluster.cut.clear();
-  cluster.run(2 * SETTLE_MS);
-  assert.deepEqual(cluster.where("web"), ["r1"]);
+  cluster.run(100);
+  assert.notEqual(cluster.whenEvent({ code: "fence-note", node: "r1" }), undefined);
+  assert.equal(cluster.whenEvent({ code: "multiply-active" }), undefined);
+});
+
+test("the members may grant leases again when a wait for a watchdog is aborted", () => {
+  const { cib, standing } = running(WATCHDOG).node(1).machine;
+  const waits = new RemoteWaits({ nodes: [] });
+  const timesOf = (sends: readonly LeaseSend[]) => sends.map(({ message }) => "forMs" in message && message.forMs);
+
+  waits.begin({ callId: 1, node: "r1", endMs: 60_000 }, cib);
+  assert.deepEqual(timesOf(waits.settle(cib, standing, 0).sends), [60_000, 60_000, 60_000]);
+  assert.deepEqual(timesOf(waits.abort(1, standing)), [0, 0, 0]);
 });
 
 test("a connection that was moving to a member which has restarted since is started again", () => {
