@@ -4,6 +4,7 @@
 // guessing, so they are redacted too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
+import { engineOf, replicaHosts } from "./cib/replicas.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
 import { RESTART_REQUESTED } from "./edits/restart.ts";
@@ -25,6 +26,8 @@ const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
+
+const ENGINE_ARGUMENTS = ["options", "run-command"];
 
 /** What sdk/quoted-output.ts writes. A quote that was truncated, or is of an earlier release, ends with the line. */
 const QUOTED_OUTPUT = /its last output: (?:`(?:(?!its last output: )[^`\n])*`|.*)/g;
@@ -79,6 +82,11 @@ function redactKeptState(text: string): string {
 export function secretsInRecipient(value: string): string[] {
   const path = ADDRESS.exec(value)?.[3];
   return [...embeddedPasswords(value), ...(path === undefined ? [] : [path])];
+}
+
+/** The passwords on the command line of a bundle's containers. */
+export function secretsInEngine(attributes: Element["attributes"]): string[] {
+  return ENGINE_ARGUMENTS.flatMap((name) => embeddedPasswords(attributes[name] ?? ""));
 }
 
 /** Whether parameters of the same agent can be defined elsewhere. */
@@ -146,6 +154,8 @@ function withoutValues(
     return REDACTED;
   };
   const redact = (each: Element, belowAlerts: boolean, belowParameters: boolean): Element => {
+    if (each.name === "podman" || each.name === "docker") return redactEngine(each);
+
     const inAlerts = belowAlerts || each.name === "alerts";
     const isParameter = belowParameters || each.name === "instance_attributes";
     const visible =
@@ -165,6 +175,15 @@ function withoutValues(
   return redact(top, false, false);
 }
 
+function redactEngine(engine: Element): Element {
+  const changes = ENGINE_ARGUMENTS.flatMap((name) => {
+    const text = engine.attributes[name] ?? "";
+    const shown = redactPasswordsInValue(text);
+    return shown === text ? [] : [[name, shown]];
+  });
+  return changes.length === 0 ? engine : withAttributes(engine, Object.fromEntries(changes));
+}
+
 function isWebToken({ attributes }: Element): boolean {
   return attributes["name"]?.startsWith(WEB_TOKEN.name) === true;
 }
@@ -177,6 +196,10 @@ function changedResources(before: Element, after: Element): ReadonlyMap<string, 
   for (const [at, whole] of (old?.children ?? []).entries()) {
     const names = hasReferences(whole) ? everywhere : changedNames(whole, now?.children[at]);
     if (names.size > 0) for (const id of primitiveIds(whole)) changed.set(id, names);
+
+    const engine = engineOf(whole);
+    if (engine !== undefined && redactEngine(engine) !== engine)
+      for (const { container } of replicaHosts(whole, engine)) changed.set(container, new Set(ENGINE_ARGUMENTS));
   }
   return changed;
 }

@@ -7,7 +7,13 @@ import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
 import { embeddedPasswords } from "../../model/embedded-passwords.ts";
-import { isDistinctive, secretsInParameter, secretsInRecipient, withoutMarked } from "../../model/secrets.ts";
+import {
+  isDistinctive,
+  secretsInEngine,
+  secretsInParameter,
+  secretsInRecipient,
+  withoutMarked,
+} from "../../model/secrets.ts";
 import { Redactor } from "../../plugin-host/cib-support.ts";
 
 /** After this many new secrets, those that have left the history are forgotten. */
@@ -137,7 +143,9 @@ export class KnownSecrets {
     for (const child of each.children) this.#scanElement(child, position);
   }
 
-  #scanAttributes(tag: string, { id = "", name, value }: Element["attributes"], position: Position): void {
+  #scanAttributes(tag: string, attributes: Element["attributes"], position: Position): void {
+    const { id = "", name, value } = attributes;
+    if (tag === "podman" || tag === "docker") this.#add(secretsInEngine(attributes));
     if (tag === "recipient" && value !== undefined) this.#add(secretsInRecipient(value));
     if (tag !== "nvpair" || !position.inParameters) return;
     const names = this.#names.get(id) ?? new Set();

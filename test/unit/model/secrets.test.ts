@@ -94,3 +94,14 @@ test("the kept state of a node shows its services, and the value of no attribute
   const inParts = withRecord(text.replace("kiwi-4", "kiwi".repeat(100_000)));
   assert.ok(!formatXml(redactorOf(inParts).shown(inParts)).includes("kiwi"));
 });
+
+test("passwords on the command line of a bundle are removed, with the digests of its containers", () => {
+  const whole = parseXml(`<cib><configuration><resources><bundle id="box">
+    <podman image="app" options="-e DB_PASSWORD=kiwi-1" run-command="/app --token kiwi-2"/></bundle></resources></configuration>
+    <status><node_state id="1"><lrm id="1"><lrm_resources><lrm_resource id="box-podman-0"><lrm_rsc_op id="s" op-digest="kiwi-3"/>
+    </lrm_resource></lrm_resources></lrm></node_state></status></cib>`);
+
+  const shown = formatXml(redactorOf(whole).shown(whole));
+  assert.doesNotMatch(shown, /kiwi/);
+  assert.match(shown, /image="app" options="-e DB_PASSWORD=/);
+});
