@@ -1,4 +1,4 @@
-// The result of a what-if analysis, as `systole what-if --json` prints it. See docs/what-if.md.
+// The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
 
 import type { Verdict } from "../../model/status/readiness-schema.ts";
 
