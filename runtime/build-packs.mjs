@@ -1,4 +1,4 @@
-// Packs the chunks of a program for runtime/launcher/, which starts it quickly. See docs/internals/startup.md.
+// Packs the chunks of a program for runtime/launcher/, which starts it quickly. See docs/internals/optimisations.md.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -1,4 +1,4 @@
-// The entry point of the console's page. See docs/internals/console.md.
+// The entry point of the console's page. See docs/internals/control-api.md.
 
 import "./ui/base.css";
 import "./ui/components.css";

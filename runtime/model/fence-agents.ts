@@ -17,6 +17,7 @@ const OUTLET_AGENTS: ReadonlySet<string> = new Set(
   ].flatMap((line) => line.split(" ").map((name) => `fence_${name}`)),
 );
 
+/** A stored `fence_sbd` is never used, but stays valid: otherwise its cluster could be neither changed nor restored. */
 export const SBD_ADVICE = {
   cause: 'fence_sbd is refused: it reads "off" as soon as its message is on the disk, while the node may still run.',
   fix: "Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK",

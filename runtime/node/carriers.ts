@@ -1,4 +1,4 @@
-// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here. See docs/internals/reactions.md.
+// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here. See docs/internals/checks.md.
 
 import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";

@@ -1,4 +1,4 @@
-// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/preflight.md.
+// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/checks.md.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";

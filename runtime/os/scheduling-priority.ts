@@ -1,6 +1,6 @@
 // Protects a node from a shortage of CPU time and memory, and keeps that protection from the processes that it starts.
 //
-// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority. See docs/internals/scheduling-priority.md.
+// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority. See docs/internals/optimisations.md.
 
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";

@@ -40,7 +40,7 @@ export function allPages(): readonly Page[] {
     .filter((name) => name.endsWith(".md"))
     .sort()
     .map((name) => `docs/${name}`);
-  return ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...inDocs].map(readPage);
+  return ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", ...inDocs].map(readPage);
 }
 
 export function readPage(path: string): Page {

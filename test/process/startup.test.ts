@@ -1,4 +1,4 @@
-// What keeps the start of commands quick, and that the code cache is never needed. See docs/internals/startup.md.
+// What keeps the start of commands quick, and that the code cache is never needed. See docs/internals/optimisations.md.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,4 @@
-// The coverage that docs/internals/predictions-soak.md promises of a campaign.
+// The coverage that docs/internals/soaks.md promises of a campaign.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

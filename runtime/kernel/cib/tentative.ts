@@ -1,7 +1,7 @@
 // Tentative changes: those that a lone node of the unfenced mode logs without a primary view, at the request of an operator who accepts their loss.
 //
 // Their entries have the primary number 0, and the node's adopted number stays. So they are a tail like an uncommitted one, and lose against any log that a
-// primary view has adopted since. See docs/internals/unfenced.md.
+// primary view has adopted since. See docs/internals/quorum.md.
 
 import type { LogPosition } from "../messages.ts";
 

@@ -1,5 +1,5 @@
 // Marks: the entries of the availability record. Each states one observation and never changes, so two copies of the record merge by union.
-// See docs/internals/availability.md.
+// See docs/internals/replicated-state.md.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,6 +1,6 @@
 // The cluster's secrets as the CIB knows them: the references `secret:cluster:NAME`, and for each secret a record that names its current revision.
 //
-// A revision is random, so it says nothing about the value. The records are safety state (safety-state.ts). See docs/internals/secrets.md.
+// A revision is random, so it says nothing about the value. The records are safety state (safety-state.ts). See docs/internals/replicated-state.md.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,4 +1,4 @@
-// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute. See docs/internals/preflight.md.
+// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute. See docs/internals/checks.md.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that was checked, without any write.
 

@@ -1,4 +1,4 @@
-// The record of a ticket: its <ticket_state>, and the history that orders it against the copies of other nodes. See docs/internals/tickets.md.
+// The record of a ticket: its <ticket_state>, and the history that orders it against the copies of other nodes. See docs/internals/replicated-state.md.
 //
 // The histories of all tickets are one attribute of <status>, so that <ticket_state> keeps Pacemaker's format, and earlier releases pass them along.
 

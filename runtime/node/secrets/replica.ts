@@ -1,5 +1,5 @@
 // Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions, and erases the dead ones.
-// docs/internals/secrets.md has the protocol.
+// docs/internals/replicated-state.md has the protocol.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";

@@ -1,6 +1,6 @@
 // Replaces a parameter's value by one that means the same, such as a password by the reference to it, without a restart.
 //
-// The same change gives the operation history the digests of the new value. See docs/internals/secrets.md.
+// The same change gives the operation history the digests of the new value. See docs/internals/replicated-state.md.
 
 import { planChange } from "../../client/change/plan.ts";
 import type { SecretParameter } from "../../client/pacemaker-secrets.ts";

@@ -90,6 +90,7 @@ function load(): Libraries | { readonly problem: string } {
       address: (bytes) => koffi.address(bytes),
       hasRoom: bindRoom(koffi),
       watch: (descriptor, onReady) => {
+        // A thread in poll(2) would keep the process from exiting. koffi does not document `poll`, so its version is pinned.
         const handle = koffi.node.poll(descriptor, { readable: true, disconnect: true }, onReady);
         return () => handle.close();
       },

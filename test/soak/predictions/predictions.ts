@@ -1,4 +1,4 @@
-// `npm run soak -- predictions`: judges the readiness assessment and the availability record on random real clusters. See docs/internals/predictions-soak.md.
+// `npm run soak -- predictions`: judges the readiness assessment and the availability record on random real clusters. See docs/internals/soaks.md.
 
 import { fork } from "node:child_process";
 import { once } from "node:events";

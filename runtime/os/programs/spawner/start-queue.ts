@@ -1,5 +1,5 @@
 // Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a node with many hands them to a helper
-// process, the spawner. A small node spawns them itself, and saves that memory. See docs/internals/spawner.md.
+// process, the spawner. A small node spawns them itself, and saves that memory. See docs/internals/optimisations.md.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorText } from "../../errors.ts";
