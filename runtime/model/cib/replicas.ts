@@ -31,10 +31,9 @@ export function replicaCount(engine: Element): number {
 }
 
 /** The range begins again after a replica that it has no address for. That is useless, but part of the containers' digests. */
-export function replicaHosts(bundle: Element, engine: Element): ReplicaHost[] {
+export function replicaHosts(bundle: Element, engine: Element, count = replicaCount(engine)): ReplicaHost[] {
   const id = bundle.attributes["id"] ?? "";
   const firstIp = childNamed(bundle, "network")?.attributes["ip-range-start"];
-  const count = replicaCount(engine);
 
   const hosts: ReplicaHost[] = [];
   for (let index = 0, ip = firstIp; index < count; index += 1, ip = ip === undefined ? firstIp : nextIp(ip)) {

@@ -18,6 +18,11 @@ export const INCARNATION = "systole-incarnation";
 /** The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since. */
 export const LEFT_RUNNING = "systole-left-running";
 
+/** False for a CIB of Pacemaker, which keeps the plans of Pacemaker. */
+export function isOwnStatus(cib: Element): boolean {
+  return childrenNamed(childNamed(cib, "status"), "node_state").some(({ attributes }) => INCARNATION in attributes);
+}
+
 /** The node is lost, or is a member again without having been fenced. */
 export function needsFence({ state, restartedUnclean }: Pick<NodeStatus, "state" | "restartedUnclean">): boolean {
   return state === "unclean" || restartedUnclean === true;

@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
 import type { RemoteNode } from "../cib/remote-nodes.ts";
+import { historiesOf } from "../history/entries.ts";
 import { awaitsKey } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
@@ -57,10 +58,18 @@ export function withRemoteStates(
   for (const node of remotes.sort((one, other) => rank(one) - rank(other)))
     judged.set(node.name, judge(node, { ...context, byResource, byNode, judged }));
 
+  // A deleted replica leaves its <node_state> behind, but nothing that an operator has to remove.
+  const isForgotten = ({ name, element, nodeState, connection }: NodeFacts): boolean =>
+    connection?.state === "deleted" &&
+    element === undefined &&
+    nodeState?.attributes[INCARNATION] !== undefined &&
+    awaitsKey(context.configuration, name);
   const isGone = (node: NodeFacts | undefined): boolean =>
     node?.type === "remote" && node.state === "offline" && node.leftRunning === undefined;
   return {
-    nodes: nodes.map((node) => (node.type === "remote" ? (judged.get(node.name) ?? node) : node)),
+    nodes: nodes
+      .map((node) => (node.type === "remote" ? (judged.get(node.name) ?? node) : node))
+      .filter((node) => !isForgotten(node)),
     histories: histories.filter(({ node }) => !isGone(judged.get(node))),
   };
 }
@@ -69,7 +78,7 @@ function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
   const remote = evidence.remotes.get(node.name);
   if (remote === undefined && evidence.isPartial) return node;
 
-  const host = remote?.host;
+  const host = remote === undefined ? formerHost(node, evidence) : remote.host;
   const { connection: state, ...verdict } =
     host === undefined ? judgeRemote(node, evidence) : judgeGuest(node, host, evidence);
 
@@ -85,6 +94,13 @@ function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
     }),
   };
   return { ...node, ...verdict, connection };
+}
+
+/** The machine or container of a deleted guest, as long as it is connected. The history of the connection names it. */
+function formerHost({ name }: NodeFacts, evidence: Evidence): string | undefined {
+  const histories = [...evidence.judged.values()].flatMap(({ nodeState }) => historiesOf(nodeState));
+  const hosts = histories.flatMap(({ attributes: { id, container } }) => (id === name ? (container ?? []) : []));
+  return activeOf(name, evidence).length === 0 ? undefined : hosts.find((host) => activeOf(host, evidence).length > 0);
 }
 
 function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
@@ -122,10 +138,15 @@ function awaitsConnection({ nodeState, attributes }: NodeFacts): boolean {
 }
 
 function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict {
+  // No other member takes over a connection that was left running.
+  const isLeft = (member: string): boolean => evidence.judged.get(member)?.leftRunning !== undefined;
+  const left = activeOf(node.name, evidence).find((one) => isLeft(one.node));
+  if (left !== undefined) return leftWith(left.node, node, evidence);
+
   const isDown = (id: string): boolean =>
     (evidence.byResource.get(id) ?? []).some(
       ({ activity, node: on }) =>
-        activity.failed || (activity.role !== "Stopped" && evidence.judged.get(on)?.state === "unclean"),
+        activity.failed || (activity.role !== "Stopped" && evidence.judged.get(on)?.state === "unclean" && !isLeft(on)),
     );
   const runs = activeOf(host, evidence).length > 0;
 
@@ -145,6 +166,14 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
   if (activeOf(node.name, evidence).length > 0) return connected(node, evidence);
   if (hasNoKey(node, evidence)) return absent(node, "stopped", evidence);
   return { state: "pending", connection: "connecting", reason: `${host} runs, but no member is connected yet` };
+}
+
+function leftWith(member: string, node: NodeFacts, evidence: Evidence): Verdict {
+  const resources = servicesOn(node, evidence);
+  if (resources === 0) return absent(node, "stopped", evidence);
+
+  const upgrade = evidence.judged.get(member)?.leftRunning?.upgrade === true;
+  return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade } };
 }
 
 /** A connection that could not be made has started nothing. */

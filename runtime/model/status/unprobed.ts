@@ -39,7 +39,9 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
     const mayRunServices = node.type === "remote" || (node.state !== "offline" && node.state !== "shutting-down");
     const isDue = probesEverywhere(configuration) && mayRunServices;
     const kept = keptStateOf(cib, node.id)?.services.map(baseId) ?? [];
-    const open = new Set([...(isDue ? probed : []), ...kept].filter((id) => inactive.has(id) && !unprobed.has(id)));
+    const bundle = node.connection?.bundle;
+    const sought = bundle === undefined ? probed : contentOf(bundle, tree);
+    const open = new Set([...(isDue ? sought : []), ...kept].filter((id) => inactive.has(id) && !unprobed.has(id)));
     if (open.size > 0 && node.nodeState !== undefined) {
       yield* eachInSteps(historiesOf(node.nodeState), (history) => {
         if (hasResult(history)) open.delete(baseId(history.attributes["id"] ?? ""));
@@ -57,8 +59,13 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
 
 /** After a restart of all members, its services run on until a member connects. In maintenance, none does. */
 function isUnseenRemote(cib: Element, { name, connection }: NodeFacts): boolean {
-  const isWanted = connection?.state !== "disabled" && connection?.host === undefined;
+  const isWanted =
+    connection?.state !== "disabled" && (connection?.host === undefined || connection.hostNode !== undefined);
   return isWanted && remoteKeyRecords(cib).has(name) && !isSeen(cib, name);
+}
+
+function contentOf(bundle: string, tree: readonly ResourceStatus[]): string[] {
+  return tree.find(({ id }) => id === bundle)?.members.map(({ id }) => id) ?? [];
 }
 
 function inactiveIn(resources: readonly ResourceStatus[], found: Set<string>): Set<string> {

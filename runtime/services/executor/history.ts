@@ -134,6 +134,11 @@ export function recordResult(
     class: resource.class,
     provider: resource.provider,
     type: resource.type,
+    // Once a guest or a replica is deleted, nothing else tells in which resource it runs.
+    container:
+      resource.type === "remote"
+        ? (result.operation.meta["container"] ?? previous?.attributes["container"])
+        : undefined,
     [ORPHAN_TIMEOUT]: previous?.attributes[ORPHAN_TIMEOUT],
     [ORPHAN_ON_FAIL]: previous?.attributes[ORPHAN_ON_FAIL],
   };

@@ -18,6 +18,8 @@ export function nodeProblems(status: ClusterStatus): Problem[] {
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   const { name, state, leftRunning, reason, connection } = node;
   if (leftRunning !== undefined) {
+    // A guest returns with the member that has left it, which has its own problem.
+    if (connection?.host !== undefined) return [];
     const title = `${name} is ${leftRunningText(leftRunning)}`;
     const enable = connection === undefined ? "" : ", and enable its connection if that is disabled";
     const fix = `Start Systole on ${name}${enable}. Until then, nothing monitors them.`;

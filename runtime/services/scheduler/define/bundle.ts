@@ -13,7 +13,7 @@ import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { countOf } from "../../../model/values/score.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Problem } from "../result.ts";
-import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT } from "./container.ts";
+import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT, resizedOptions } from "./container.ts";
 import type { Bundle, Environment, Pool, Primitive, Replica } from "./definitions.ts";
 import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
@@ -88,12 +88,13 @@ function replicaOf({ environment, resource, blueprint, content }: Parts, host: R
   const { engine, network } = blueprint;
   const { ip } = host;
 
-  const container = implied("container", {
+  const sketched = implied("container", {
     id: host.container,
     agent: { class: "ocf", provider: "heartbeat", type: engine.name },
     parameters: containerParameters(blueprint, host),
     operations: [MONITOR],
   });
+  const container = { ...sketched, tolerated: () => resizedOptions(blueprint, host) };
   const isRepeated = blueprint.hosts.findIndex((other) => other.ip === ip) < index;
   const address =
     ip === undefined || isRepeated ? undefined : implied("address", addressSketch(resource.id, ip, network));

@@ -4,6 +4,7 @@ import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
 import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
+import { isOwnStatus } from "../../../model/status/nodes.ts";
 import { digestText, filterForDigest, metaName } from "../digest-text.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
@@ -30,9 +31,10 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   const intervalMs = Math.max(0, Number(interval) || 0);
   const timeoutMs = intervalMs === 0 ? undefined : operationOf(definitions, primitive, name, intervalMs).timeoutMs;
 
-  const compareAs = (operationName: string, hostName: string): Change => {
+  const compareAs = (operationName: string, hostName: string, overrides?: Values): Change => {
     const operation = findOperation(primitive.operations, operationName, intervalMs);
-    const common = parametersOf(definitions, primitive, node, hostName);
+    const configured = parametersOf(definitions, primitive, node, hostName);
+    const common = overrides === undefined ? configured : new Map([...configured, ...overrides]);
     const parameters = operation === undefined ? common : withOperationParameters(definitions, common, operation, node);
     const change = compareAllSpellings(definitions, { primitive, parameters, timeoutMs }, entry);
     // A reload would not receive the operation's own parameters.
@@ -44,6 +46,10 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
 
   // A probe may report the parameters with which the service was started.
   if (intervalMs === 0 && compareAs("start", node.name) === "none") return "none";
+
+  if (primitive.tolerated !== undefined && isOwnStatus(definitions.cib)) {
+    for (const overrides of primitive.tolerated()) if (compareAs(name, node.name, overrides) === "none") return "none";
+  }
 
   // The container may run on a remote or guest node. If it moves, its connection restarts in any case.
   const hosts = usesHostAddress(primitive) ? nodeNames(definitions) : [];

@@ -2,11 +2,13 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flatMap } from "../../../kernel/objects.ts";
-import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE, type ReplicaHost } from "../../../model/cib/replicas.ts";
+import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE, type ReplicaHost, replicaHosts } from "../../../model/cib/replicas.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 
 export const DEFAULT_CONTROL_PORT = "3121";
 const LOG_DIRECTORY = "/var/log";
+/** A digest does not tell the number of replicas, so the numbers this close to the present one are tried. */
+const MAX_RESIZE = 32;
 
 /** What all containers of a bundle have in common. */
 export interface Blueprint {
@@ -41,6 +43,28 @@ export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Re
     run_cmd: engine.attributes["run-command"] ?? (hasContent ? PACEMAKER_DAEMON : undefined),
     monitor_cmd: "/bin/true",
   };
+}
+
+/**
+ * The options that the container had with another number of replicas, if they serve as well. They list all replicas for its /etc/hosts, where a name too many
+ * does no harm, but a missing one may. With add-host=false, the list is dropped before Podman is called.
+ */
+export function* resizedOptions(blueprint: Blueprint, host: ReplicaHost): Iterable<ReadonlyMap<string, string>> {
+  const { bundle, engine, network, hosts } = blueprint;
+  if (network["ip-range-start"] === undefined) return;
+
+  const mounts = mountsOf(blueprint, host);
+  for (let step = 1; step <= MAX_RESIZE; step += 1) {
+    const counts = addsHosts(network) ? [hosts.length + step] : [hosts.length + step, hosts.length - step];
+    for (const count of counts.filter((one) => one > 0)) {
+      const resized = { ...blueprint, hosts: replicaHosts(bundle, engine, count) };
+      yield new Map([["run_opts", runOptions(resized, host, mounts)]]);
+    }
+  }
+}
+
+function addsHosts(network: Blueprint["network"]): boolean {
+  return parseBoolean(network["add-host"]) ?? true;
 }
 
 function runOptions(blueprint: Blueprint, host: ReplicaHost, mounts: readonly Mount[]): string {
@@ -95,8 +119,7 @@ function publishedPorts({ bundle, engine, network, hasContent }: Blueprint, { ip
 function hostEntries({ network, hosts }: Blueprint): string {
   if (network["ip-range-start"] === undefined) return "";
 
-  const addsHost = parseBoolean(network["add-host"]) ?? true;
   const entry = ({ name, ip }: ReplicaHost): string =>
-    addsHost ? ` --add-host=${name}:${ip}` : ` --hosts-entry=${ip}=${name}`;
+    addsHosts(network) ? ` --add-host=${name}:${ip}` : ` --hosts-entry=${ip}=${name}`;
   return hosts.map(entry).join("");
 }

@@ -82,6 +82,8 @@ export interface Primitive extends Common {
   /** Its parameters where no rule about a node holds. Use `parametersOf`. */
   readonly parameters: Values;
   readonly hasParameterRules: boolean;
+  /** For a bundle's container: the changes to `parameters` with which it may go on running. */
+  readonly tolerated?: () => Iterable<Values>;
   /** The digests of `parameters`, filled on demand. Most entries of its history, on all nodes, share one. */
   readonly digests: Digest[];
   /** The configured operations, disabled ones included, without a node's rules. */

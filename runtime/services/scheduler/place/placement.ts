@@ -7,6 +7,12 @@ import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
 
 /** Why a node runs nothing. `host-stopped`: a guest node whose host or connection has no node. */
+/** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
+interface Replica {
+  readonly container: Instance;
+  readonly guest: Node | undefined;
+}
+
 export type Unavailability = "offline" | "pending" | "unclean" | "leaving" | "standby" | "maintenance" | "host-stopped";
 
 /** What makes one instance follow another. */
@@ -31,7 +37,7 @@ export type Source =
   | { readonly kind: "carrier"; readonly instance: Instance; readonly state: CarrierState }
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }
-  | { readonly kind: "unavailable"; readonly state: Unavailability }
+  | { readonly kind: "unavailable"; readonly state: Unavailability; readonly replica?: Replica }
   /** The node of a connection has asked to leave, or has been off since. */
   | { readonly kind: "remote-leaving"; readonly remote: Node }
   /** No location names the node, in an opt-in cluster or with resource-discovery=exclusive. */
@@ -39,6 +45,8 @@ export type Source =
   | { readonly kind: "health" | "base-score" | "stop-all" | "no-quorum" }
   /** Fence devices, connections and guests' machines need a member, and a bundle's nodes run only their content. */
   | { readonly kind: "members-only" | "bundle-node" }
+  /** It starts before a guest's machine, or in its group. */
+  | { readonly kind: "outside-guest"; readonly machine: Instance }
   /** The clone or bundle as a whole has a negative score here, by terms that its instances share. */
   | { readonly kind: "negative-for-all"; readonly service: Service }
   /** An interleaved clone's first colocation chose a node that a later one excludes. */

@@ -210,7 +210,8 @@ function replicaLimits(board: Board, container: Instance, instance: Instance): T
   const guest = nodes.find((node) => links.get(node)?.connection.row === instance.row);
   const state = guest === undefined || host === undefined ? "host-stopped" : closureOf(board, guest);
   // Standby has no effect on a bundle's own node.
-  if (state !== undefined && state !== "standby") return [ban(nodes, { kind: "unavailable", state })];
+  const replica = { container, guest: host && guest };
+  if (state !== undefined && state !== "standby") return [ban(nodes, { kind: "unavailable", state, replica })];
   const pin = termOf(nodes, { kind: "bundle-node" }, (node) => (node === guest ? INFINITY : -INFINITY));
   return host === undefined ? [pin] : [pin, ...contentBans(board, instance, host)];
 }

@@ -4,6 +4,7 @@ import { append, flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf, neverFences, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Location, Subject, TicketDependency } from "../compile/cluster.ts";
+import { outsidersOf } from "../compile/guests.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { AversionTerm } from "./aversions.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
@@ -161,6 +162,11 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
 
   for (const party of services.flatMap(partiesOf).filter((party) => !isContent(party))) {
     append(terms, party, needsMember(party) || machines.has(party) ? membersOnly : bundleNodes);
+  }
+
+  for (const [guest, outsiders] of outsidersOf(cluster)) {
+    for (const [instance, machine] of outsiders)
+      append(terms, instance, termOn(nodes, { kind: "outside-guest", machine }, guest, -INFINITY));
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
+import { outsidersOf } from "../compile/guests.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 
 /** One probe on each of the nodes would answer for all of `copies`. */
@@ -59,6 +60,7 @@ function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: re
   const link = node.kind === "member" ? undefined : cluster.links.get(node);
   if (service.definition.kind === "bundle" && primitive.implicit === undefined) return link?.connection.row === row;
   if (link?.connection.service.definition.kind === "bundle") return false;
+  if (node.kind === "guest" && outsidersOf(cluster).get(node)?.has(instance) === true) return false;
 
   if (!isDiscovered(limits, node)) return false;
   if (primitive.hostedBy !== undefined && primitive.connectsTo === undefined) return false;

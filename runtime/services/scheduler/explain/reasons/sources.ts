@@ -76,7 +76,10 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   },
 
   // The node
-  unavailable: ({ cluster, node }, { state }) => unavailableReason(cluster, node, state),
+  unavailable: ({ decisions, cluster, node }, { state, replica }) =>
+    replica !== undefined && replica.guest === undefined
+      ? memberReason(decisions, replica.container, `belongs to ${replica.container.id}`)
+      : unavailableReason(cluster, replica?.guest ?? node, state),
   "remote-leaving": (_, { remote }) => leavingRemoteReason(remote),
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
   carrier: ({ node }, { instance: { primitive }, state }) => {
@@ -93,6 +96,10 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     const what = primitive.isFenceDevice ? "a fence device" : other;
     return cause("remote-node", `${node.name} is a remote or guest node, where ${what} cannot be`, { node });
   },
+  "outside-guest": ({ node }, { machine: { id } }) =>
+    cause("remote-node", `it starts before or with ${id}, a guest's machine, so it cannot be on ${node.name}`, {
+      node,
+    }),
 
   // The history
   stickiness: ({ node, score }) =>

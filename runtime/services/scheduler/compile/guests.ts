@@ -1,0 +1,60 @@
+// The resources that have no place in a guest, because a guest's machine needs them.
+//
+// A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the guest. A failed probe counts as a copy.
+
+import { isOwnStatus } from "../../../model/status/nodes.ts";
+import { copiesOf } from "../observe/queries.ts";
+import type { Instance, Node } from "../observe/state.ts";
+import { groupOf } from "./accidents.ts";
+import type { Cluster, Event } from "./cluster.ts";
+
+/** By guest: the instances that are neither probed nor started there, each with the machine that is the reason. */
+type Outsiders = ReadonlyMap<Node, ReadonlyMap<Instance, Instance>>;
+
+const found = new WeakMap<Cluster, Outsiders>();
+
+export function outsidersOf(cluster: Cluster): Outsiders {
+  const known = found.get(cluster) ?? findOutsiders(cluster);
+  found.set(cluster, known);
+  return known;
+}
+
+function findOutsiders(cluster: Cluster): Outsiders {
+  const guests = [...cluster.links].flatMap(([node, { host }]) =>
+    host === undefined || host.primitive.implicit !== undefined ? [] : [{ node, machine: host }],
+  );
+  if (guests.length === 0 || !isOwnStatus(cluster.definitions.cib)) return new Map();
+
+  // A machine runs on a member, and so does its group.
+  const grouped = guests.flatMap(({ machine }) =>
+    groupOf(machine.service)?.colocated === true ? machine.row.instances.map((one) => [one, machine] as const) : [],
+  );
+  return new Map(
+    guests.map(({ node, machine }) => {
+      const needed = prerequisitesOf(cluster, machine).map((one) => [one, machine] as const);
+      return [node, new Map([...grouped, ...needed].filter(([one]) => !isActiveOn(one, node)))];
+    }),
+  );
+}
+
+/** All that must start before the machine, directly or not. */
+function prerequisitesOf({ orderings }: Cluster, machine: Instance): Instance[] {
+  const mandatory = orderings.filter(({ kind, minimum }) => kind === "mandatory" && minimum === undefined);
+  const activated = ({ subject, verb }: Event) => (verb === "start" || verb === "promote" ? subject.rows.flat() : []);
+
+  // The iteration reaches the instances that are added on the way.
+  const chain = new Set([machine]);
+  for (const instance of chain) {
+    const { instances } = instance.row;
+    const inGroup = groupOf(instance.service)?.ordered === true ? instances.slice(0, instances.indexOf(instance)) : [];
+    const ordered = mandatory.flatMap(({ first, then }) =>
+      activated(then).includes(instance) ? first.flatMap(activated) : [],
+    );
+    for (const earlier of [...inGroup, ...ordered]) chain.add(earlier);
+  }
+  return [...chain].slice(1);
+}
+
+function isActiveOn(instance: Instance, node: Node): boolean {
+  return copiesOf(instance).some(({ active }) => active.some((fact) => fact.node === node));
+}
