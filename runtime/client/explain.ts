@@ -2,10 +2,12 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { isPartialView, PLAN_UNKNOWN } from "../model/acl/partial.ts";
+import { baseId } from "../model/cib/resources.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
+import { isRemote } from "../model/status/kinds.ts";
 import { failedFences } from "../model/status/risks.ts";
-import type { ClusterStatus } from "../model/status/schema.ts";
+import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";
@@ -78,5 +80,16 @@ function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
       const progress = quorate ? `"systole status" shows how the fencing of ${node.name} goes.` : [];
       return failedFences({ ...status, nodes: [node] })[0] ?? progress;
     }),
+    ...unprobedNotes(status, report),
   ];
+}
+
+/** The scheduler takes what it has not probed for stopped. On a node without a connection, that can last. */
+function unprobedNotes({ nodes, resources }: ClusterStatus, { instances }: ExplainReport): string[] {
+  const explained = new Set(instances.map(({ resource }) => baseId(resource)));
+  const notesOf = ({ id, unprobedOn, members }: ResourceStatus): string[] =>
+    explained.has(id) && nodes.some((node) => node.name === unprobedOn && isRemote(node))
+      ? [`${id} is not probed on ${unprobedOn} yet, so it may be running. This explanation assumes that it is stopped.`]
+      : members.flatMap(notesOf);
+  return resources.flatMap(notesOf);
 }

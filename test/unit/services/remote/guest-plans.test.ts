@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { whyLines } from "../../../../runtime/client/explain.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { remoteKeyName } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { CLUSTER_SECRET } from "../../../../runtime/model/records/safety-state.ts";
@@ -187,12 +188,18 @@ describe("the state of a replica", () => {
   test("is unknown after a restart of all members, while its container runs", () => {
     const key = JSON.stringify({ revision: "0".repeat(32), changedEpochMs: 1 }).replaceAll('"', "&quot;");
     const properties = { ...inMaintenance, [`${CLUSTER_SECRET.name}${remoteKeyName("box-0")}`]: key };
-    const unprobedOn = (running: readonly string[]) => {
-      const states = [member(1, running), member(2), member(3)];
-      return clusterStatus(remoteCib({ properties, resources: [BUNDLE], states })).resources[0]?.members[0]?.unprobedOn;
-    };
+    const cibWith = (running: readonly string[]) =>
+      remoteCib({
+        properties,
+        resources: [BUNDLE],
+        constraints: "",
+        states: [member(1, running), member(2), member(3)],
+      });
+    const unprobedOn = (cib: Element) => clusterStatus(cib).resources[0]?.members[0]?.unprobedOn;
+    const [running, stopped] = [cibWith(REPLICA), cibWith([])];
 
-    assert.deepEqual([unprobedOn(REPLICA), unprobedOn([])], ["box-0", undefined]);
+    assert.deepEqual([unprobedOn(running), unprobedOn(stopped)], ["box-0", undefined]);
+    assert.match(whyLines(running, clusterStatus(running), "box").join(" "), /inner is not probed on box-0/);
   });
 
   test("is explained by its container if that has no node", () => {
