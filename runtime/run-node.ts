@@ -74,7 +74,7 @@ function handleSignals(first: RunningNode): (next: RunningNode) => void {
         stopping = true;
         node.log.write(
           "info",
-          `${signal}: resources move away, then this node stops. The same again stops it at once.`,
+          `${signal}: resources move away, then this node stops. A second signal stops it at once.`,
           { code: "stopping" },
         );
         node.shutdown();

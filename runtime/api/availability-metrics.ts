@@ -27,14 +27,14 @@ export function availabilityMetrics(record: AvailabilityRecord, { cib, epochMs }
   return [
     {
       name: "systole_service_down",
-      help: "1 while the service does not serve, by whether that is planned.",
+      help: "1 while the service is down, by planned or unplanned.",
       samples: (windows[0]?.services ?? []).flatMap(({ id, state }) =>
         KINDS.map((kind) => ({ labels: { resource: id, kind }, value: state === kind })),
       ),
     },
     {
       name: "systole_service_downtime_seconds",
-      help: "The most that the service was down in the window, by whether that was planned.",
+      help: "Upper bound of the service's downtime in the window, by planned or unplanned.",
       samples: each((service) => KINDS.map((kind) => ({ labels: { kind }, value: service[kind].maxMs / 1_000 }))),
     },
     {

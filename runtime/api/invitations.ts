@@ -158,7 +158,7 @@ function refuseLoneSurvivor(deps: MembersDeps, { id, name }: NodeEntry): void {
   if (standing.view.members.some((member) => member.id === id)) return;
 
   const how = `If ${name} is lost for good, make sure that it is off, run "systole fence confirm ${name}", and repeat this command with --accept-loss`;
-  const text = `This node cannot change the cluster alone, so nothing was changed. ${how}: changes that only ${name} has are lost then.`;
+  const text = `This node cannot change the cluster alone, so nothing was changed. ${how}: this discards changes that only ${name} has.`;
   throw new SystoleError("members-refused", text);
 }
 

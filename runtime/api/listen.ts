@@ -77,7 +77,7 @@ function allowTraversal(directory: string, isOwn: boolean, warn: (text: string) 
   if (isOwn || directory === dirname(DEFAULT_SOCKET)) chmodSync(directory, mode | TRAVERSE);
   else
     warn(
-      `Groups that may use this node cannot reach its control socket: the directory ${directory} lets only its owner in. Run "chmod a+x ${directory}", or set "socket" to another path.`,
+      `Groups that may use this node cannot reach its control socket: the directory ${directory} is accessible only to its owner. Run "chmod a+x ${directory}", or set "socket" to another path.`,
     );
 }
 
@@ -141,7 +141,7 @@ async function removeStaleSocket(path: string): Promise<void> {
   if (!stat.isSocket()) {
     throw new SystoleError(
       "socket-path",
-      `There is something at ${path} that is not a socket, so the node does not start. Remove it, or set "socket" to another path.`,
+      `${path} exists and is not a socket, so the node does not start. Remove it, or set "socket" to another path.`,
     );
   }
   if (await hasListener(path)) {

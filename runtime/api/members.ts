@@ -203,7 +203,7 @@ export async function removeMember(
   if (isRemoved()) return waitUntilWritten(deps, node.id);
   if (hasVote()) throw refused(`The vote of ${name} still counts. "systole status" may say why. Try again.`);
   await waitUntilWritten(deps, node.id);
-  const why = `${name} runs, and without its vote the others would have no quorum. So its vote does not count any more`;
+  const why = `${name} runs, and without its vote the others would have no quorum. So only its vote was removed`;
   throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
 }
 

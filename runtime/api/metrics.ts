@@ -60,10 +60,12 @@ function counter(name: string, help: string, samples: readonly Sample[]): Metric
 function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): Metric[] {
   const labels = { cluster, node: node.name, version: releaseVersion(node.version) };
   return [
-    gauge("systole_info", "Which node answers, and its release.", { labels, value: 1 }),
-    gauge("systole_start_time_seconds", "When the node started, since 1970.", { value: node.startedEpochMs / 1_000 }),
+    gauge("systole_info", "The name and release of this node.", { labels, value: 1 }),
+    gauge("systole_start_time_seconds", "Start time of the node, in seconds since the Unix epoch.", {
+      value: node.startedEpochMs / 1_000,
+    }),
     gauge("systole_stopping", "1 while the node is stopping.", { value: stopping }),
-    gauge("systole_longest_lag_seconds", "How late the main thread was at most, in the last minute.", {
+    gauge("systole_longest_lag_seconds", "Longest event loop lag of the main thread in the last minute.", {
       value: longestLagMs / 1_000,
     }),
   ];
@@ -95,14 +97,14 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
   const having = (member: "unfenceable" | "diskFreeBelowMiB") =>
     nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
   return [
-    gauge("systole_quorum", "1 when this part of the cluster has quorum.", { value: quorum.quorate }),
+    gauge("systole_quorum", "1 when this partition has quorum.", { value: quorum.quorate }),
     gauge("systole_unfenced", "1 when the cluster is in the unfenced mode.", {
       value: status.fencing.unfenced === true,
     }),
     gauge("systole_unfenced_alone", "1 while the unfenced mode runs services here without a majority.", {
       value: quorum.unfenced === true,
     }),
-    gauge("systole_votes", "Votes of this part of the cluster.", { value: quorum.votes }),
+    gauge("systole_votes", "Votes of this partition.", { value: quorum.votes }),
     gauge("systole_expected_votes", "Votes of the whole cluster.", { value: quorum.expectedVotes }),
     gauge("systole_maintenance", "1 while the whole cluster is in maintenance.", { value: maintenance }),
     gauge("systole_node_online", "1 when the member is in the cluster.", ...each("online", members)),
@@ -122,10 +124,10 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     ),
     gauge(
       "systole_resource_failures",
-      "Failures of the resource on the node that are not cleaned up; 1000000 keeps it away from there.",
+      "Fail count of the resource on the node; 1000000 bans it from the node.",
       ...failures.map(({ resource, node, count }) => ({ labels: { resource, node }, value: count })),
     ),
-    gauge("systole_problems", "How many problems systole status names.", { value: problems.length }),
+    gauge("systole_problems", "Number of problems that systole status reports.", { value: problems.length }),
   ];
 }
 
@@ -135,10 +137,14 @@ function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus): Metric[]
   const samples = (is: string, labels: Sample["labels"] = {}): Sample[] =>
     VERDICTS.map((verdict) => ({ labels: { ...labels, verdict }, value: verdict === is }));
   return [
-    gauge("systole_readiness", "1 for the verdict on the loss of any one node.", ...samples(readiness.verdict)),
+    gauge(
+      "systole_readiness",
+      "1 for the current readiness verdict: whether the cluster survives the loss of any one node.",
+      ...samples(readiness.verdict),
+    ),
     gauge(
       "systole_node_readiness",
-      "1 for the verdict on the loss of the node.",
+      "1 for the current readiness verdict: whether the cluster survives the loss of this node.",
       ...readiness.losses.flatMap(({ node, verdict }) => samples(verdict, { node })),
     ),
     gauge("systole_readiness_faults", "How many faults endanger a failover.", { value: readiness.faults.length }),
@@ -169,7 +175,7 @@ function reportMetrics({ resources }: ClusterStatus): Metric[] {
     ),
     gauge(
       "systole_resource_figure",
-      "A figure from the latest monitor of the resource on the node; its name ends with the unit.",
+      "A metric from the latest monitor of the resource on the node; its name ends with the unit.",
       ...running.flatMap(({ labels, activities: [first] }) =>
         Object.entries(first?.figures ?? {}).map(([name, value]) => ({ labels: { ...labels, name }, value })),
       ),

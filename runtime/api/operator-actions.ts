@@ -27,7 +27,7 @@ export function operatorHandlers(host: NodeHost, node: string, check: ChangeChec
     request: async ({ request }, { user }) => {
       refuseWhenStopping();
       const who = recordedWho(request.who, user);
-      host.emit(operatorEvent(`${who} asks for ${formatRequest(request)}`));
+      host.emit(operatorEvent(`${who} requested ${formatRequest(request)}`));
       return await host.request({ ...request, who });
     },
     "start-override": ({ who }, { user }) => {
@@ -59,10 +59,10 @@ function formatRequest(request: ApiParams<"request">["request"]): string {
     case "fence":
       return `fencing of ${request.node} (${request.action})`;
     case "fence-confirm":
-      return `${request.node} to count as off`;
+      return `a manual fence confirmation of ${request.node}`;
     case "cleanup":
       return `a cleanup of ${request.resource ?? "all resources"}`;
     case "attribute":
-      return `another value of the attribute ${request.name} of ${request.node}`;
+      return `a change of the attribute ${request.name} of ${request.node}`;
   }
 }

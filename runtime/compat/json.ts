@@ -34,7 +34,7 @@ function cause(text: string, offset: number): string {
   if (text.slice(offset + 1).trim() === "" && !/[}\]]/.test(here)) return "the text ends too early";
   if (here === "/" || here === "#") return "JSON has no comments";
   if (here === "'") return "strings need double quotes";
-  if (/[}\]]/.test(here) && before === ",") return "there is a comma too many before it";
+  if (/[}\]]/.test(here) && before === ",") return "there is an extra comma before it";
   if (here === '"' && /[\w"}\]]/.test(before)) return "a comma is missing before it";
   if (/[A-Za-z_]/.test(here)) return "keys and strings need double quotes";
   return `${JSON.stringify(here)} does not belong here`;

@@ -50,7 +50,10 @@ function beginsWith(bytes: Uint8Array, begins: readonly number[]): boolean {
 }
 
 function tooLarge(maxBytes: number): TextError {
-  return new TextError("too-large", `has more than ${maxBytes} bytes when it is unpacked. Check what it is.`);
+  return new TextError(
+    "too-large",
+    `has more than ${maxBytes} bytes when decompressed. Check that it is the right file.`,
+  );
 }
 
 /** The library emits single bytes, which are buffered up to the limit. */
@@ -82,7 +85,7 @@ function decompressBzip2(bytes: Buffer, maxBytes: number): Buffer {
 function decompress(bytes: Buffer, maxBytes: number): Buffer {
   const other = UNSUPPORTED_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (other !== undefined)
-    throw new TextError("packed-unreadable", `is packed. Unpack it first (${other.program} FILE).`);
+    throw new TextError("packed-unreadable", `is compressed. Decompress it first (${other.program} FILE).`);
   const packed = COMPRESSION_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (packed === undefined) return bytes;
   try {
@@ -90,7 +93,7 @@ function decompress(bytes: Buffer, maxBytes: number): Buffer {
   } catch (error) {
     if (error instanceof TextError) throw error;
     if (error instanceof RangeError) throw tooLarge(maxBytes);
-    throw new TextError("packed-unreadable", "is packed, and damaged: it cannot be unpacked. Take another copy.");
+    throw new TextError("packed-unreadable", "is corrupt and cannot be decompressed. Use another copy.");
   }
 }
 
@@ -108,7 +111,7 @@ function decoderFor(bytes: Uint8Array): TextDecoder {
   } catch {
     throw new TextError(
       "unknown-encoding",
-      `declares the encoding ${label}, which is not known here. Convert it first (iconv -f ${label} -t UTF-8).`,
+      `declares the encoding ${label}, which is not supported. Convert it first (iconv -f ${label} -t UTF-8).`,
     );
   }
 }
@@ -120,7 +123,8 @@ export function readText(bytes: Uint8Array, maxBytes: number): string {
   try {
     return decoder.decode(plain);
   } catch {
-    const what = decoder.encoding === "utf-8" ? "is not UTF-8 text" : `is not in ${decoder.encoding}, as it says`;
-    throw new TextError("not-utf8", `${what}. Convert it (iconv -t UTF-8), or check what it is.`);
+    const what =
+      decoder.encoding === "utf-8" ? "is not UTF-8 text" : `is not in its declared encoding ${decoder.encoding}`;
+    throw new TextError("not-utf8", `${what}. Convert it (iconv -t UTF-8), or check that it is the right file.`);
   }
 }

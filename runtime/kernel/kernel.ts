@@ -207,7 +207,7 @@ class NodeKernel implements Kernel {
     if (again) {
       this.#selfTerminate({
         code: "diverged",
-        text: `${text} This came back within a minute, so this node must stop. Start it again.`,
+        text: `${text} This recurred within a minute, so this node must stop. Start it again.`,
       });
       return;
     }

@@ -61,7 +61,7 @@ export function overCapacity(next: Element, previous: Element, members: number):
 export function aboveMeasuredSize(next: Element, previous: Element): string | undefined {
   const excess = excessOver(MEASURED, next, previous, Math.max(2, membersIn(next)));
   if (excess === undefined) return undefined;
-  return `${excess.count} resources on ${excess.nodes} nodes are more than Systole has been measured with (${excess.most} of this size). A busy node may be taken for hung and fenced. Raise "mainSilenceMs" on all nodes, and test a failover.`;
+  return `${excess.count} resources on ${excess.nodes} nodes are more than Systole has been measured with (${excess.most} of this size). A busy node may be considered hung, and be fenced. Raise "mainSilenceMs" on all nodes, and test a failover.`;
 }
 
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */

@@ -30,7 +30,7 @@ export function diffLine(change: CibChange, before: Element | undefined): DiffLi
     case "delete":
       return { kind: "removed", place, text: lastText(change.path, before) };
     case "move":
-      return { kind: "changed", place, text: `${lastText(change.path)}: moves to place ${change.position + 1}` };
+      return { kind: "changed", place, text: `${lastText(change.path)}: moves to position ${change.position + 1}` };
     case "modify": {
       const old = elementBelow(before, change.path);
       const set = Object.entries(change.set).map(([name, value]) => {

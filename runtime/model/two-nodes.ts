@@ -61,7 +61,7 @@ export function failoverChoiceLines(cluster: "new" | "running"): string[] {
 /** Explains what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose votes are configured elsewhere. */
 export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY): string {
   if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
-  return `With the tie breaker, only the node with the lowest id goes on alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
+  return `With the tie breaker, only the node with the lowest id has quorum alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
 }
 
 function warning(text: string): Problem {
@@ -89,7 +89,7 @@ export function twoNodesProblems(
   if (second !== undefined) return config.isFencingDisabled && !rules.acceptLoss ? [warning(UNFENCED_PAIR)] : [];
   if (first === undefined) return [warning(`${noFailoverText(false)} ${UNFENCED_REMEDY}`)];
   if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(noFailoverText(true))];
-  const text = `Only the node with more votes goes on alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;
+  const text = `Only the node with more votes has quorum alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;
   return [warning(text)];
 }
 

@@ -88,7 +88,7 @@ export function unfencedObstacle(cib: Element, previous?: Element): string | und
 
   const [node] = added(connectedNodes);
   if (node !== undefined)
-    return `${node} cannot be used in the unfenced mode: both sides of a partition would command it. Remove it, or use fencing.`;
+    return `${node} cannot be used in the unfenced mode: both sides of a partition would control it. Remove it, or use fencing.`;
 
   const stateful = mode === "forced" ? [] : added(statefulResources);
   if (stateful.length === 0) return undefined;

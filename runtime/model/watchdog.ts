@@ -54,7 +54,7 @@ const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined =>
   const isDerived = watchdogsFence && watchdogTimeoutMs === 0;
   const use = { totalMs: watchdogTimeoutMs > 0 ? watchdogTimeoutMs : DEFAULT_MS, isDerived, ...given({ disk }) };
   if (STOPPING_POLICIES.includes(noQuorumPolicy)) return use;
-  const cause = `Watchdogs fence nobody while no-quorum-policy is ${noQuorumPolicy}, because services then run on without quorum.`;
+  const cause = `Watchdog fencing does not work while no-quorum-policy is ${noQuorumPolicy}, because services then keep running without quorum.`;
   return { ...use, objection: { cause, fix: "Set it to stop." } };
 });
 
@@ -93,7 +93,7 @@ export const OWN_REQUEST = ":watchdog:";
 
 /** Explains that a node cannot be fenced by its watchdog. */
 export function formatUnarmed(name: string): string {
-  return `${name} has no watchdog that would reset it, or had none when it was last here. "systole status" on ${name} says why.`;
+  return `${name} has no watchdog that would reset it, or had none when it was last online. "systole status" on ${name} says why.`;
 }
 
 /** Records or removes a node's promise. No edits if the node is not in the CIB. */

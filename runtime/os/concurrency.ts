@@ -48,7 +48,7 @@ export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => 
   return async () => {
     if (nowMs() < untilMs) return;
     if (nowMs() - beganMs > limitMs)
-      throw new SystoleError("request-too-large", `The node gave up this request after ${limitMs / 1000} s of work.`);
+      throw new SystoleError("request-too-large", `The node aborted this request after ${limitMs / 1000} s of work.`);
     await nextTurn();
     untilMs = nowMs() + SLICE_MS;
   };

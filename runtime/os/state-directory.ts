@@ -69,11 +69,11 @@ function causeAndRemedy(system: string, path: string): readonly [ErrorCode, stri
   switch (system) {
     case "EACCES":
     case "EPERM":
-      return ["directory-permission", `Give it to the user that runs the node: "chown USER ${path}".`];
+      return ["directory-permission", `Make the user that runs the node its owner: "chown USER ${path}".`];
     case "EROFS":
       return [
         "disk-read-only",
-        `Its file system is mounted read-only: mount it for writing, and see the kernel's log for why it is so.`,
+        `Its file system is mounted read-only: remount it read-write, and check the kernel log for the cause.`,
       ];
     case "ENOSPC":
     case "EDQUOT":
@@ -136,7 +136,7 @@ const TICKS_PER_SECOND = 100;
 function startedWhen({ startTicks }: Holder): string {
   const uptimeSeconds = Number(readOr("/proc/uptime", "").split(" ")[0] ?? "NaN");
   const epochMs = Date.now() - (uptimeSeconds - startTicks / TICKS_PER_SECOND) * 1000;
-  return Number.isFinite(epochMs) ? new Date(epochMs).toISOString() : "at a time that is not known";
+  return Number.isFinite(epochMs) ? new Date(epochMs).toISOString() : "at an unknown time";
 }
 
 function parseHolder(text: string): Holder | undefined {

@@ -132,5 +132,5 @@ function decompress(bytes: Uint8Array): Uint8Array | Rejection["code"] {
 }
 
 function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
-  return { rejection: { code, text: `its bytes are unusable (${code})` } };
+  return { rejection: { code, text: `it cannot be decoded (${code})` } };
 }

@@ -48,7 +48,7 @@ export function createCodec<Value extends { readonly type: string }>(
   const check = (value: unknown): Decoded<Value> => {
     const type = typeOf(value);
     const fits = type === undefined ? undefined : checkFor(type);
-    if (fits === undefined) return reject("unknown-type", `it is of a type that is not known here (${type})`);
+    if (fits === undefined) return reject("unknown-type", `its type is unknown (${type})`);
     return fits(value) ? { value } : reject("invalid", `it is not a valid "${type}"`);
   };
   return {
@@ -56,9 +56,7 @@ export function createCodec<Value extends { readonly type: string }>(
     check,
     decode(bytes) {
       const decoded = decodeCbor(bytes, bounds);
-      return typeof decoded === "string"
-        ? reject(decoded, `its bytes are unusable (${decoded})`)
-        : check(decoded.value);
+      return typeof decoded === "string" ? reject(decoded, `it cannot be decoded (${decoded})`) : check(decoded.value);
     },
   };
 }

@@ -127,7 +127,7 @@ export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string
 }
 
 export function formatSharedPlug(parameter: string, nodes: string): string {
-  return `${parameter} is set, so this device switches the same plug for ${nodes}: a fence can switch off the wrong machine, and the victim runs on. Remove ${parameter} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
+  return `${parameter} is set, so this device switches the same plug for ${nodes}: a fence can power off the wrong machine, while its target keeps running. Remove ${parameter} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
 }
 
 /** Why a level with these devices cannot fence the node, if so. */

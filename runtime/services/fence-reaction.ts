@@ -64,7 +64,7 @@ export class FenceReaction {
     this.#isCutOff = areStorageDevices(cib, device);
     this.#why = this.#isCutOff
       ? `${device} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`
-      : `${device} said that ${name} is off, and the others count on it, but ${name} is still running. Check which machine ${device} switches for ${name}`;
+      : `${device} reported ${name} as off, and the other nodes rely on that, but ${name} is still running. Check which machine ${device} switches for ${name}`;
     if (propertiesOf(cib, moment).fenceReaction === "panic") {
       this.#config.emit({ type: "panic", text: `${this.#why}. The machine reboots now (fence-reaction=panic)` });
     }
@@ -79,7 +79,7 @@ export class FenceReaction {
     const { active } = this.#router.executor;
     if (active.length === 0 && this.#isCutOff) {
       // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a reboot.
-      const text = `${this.#why}. Everything that this node has started is ended now.`;
+      const text = `${this.#why}. Everything that this node has started is killed now.`;
       return { code: 1, text, leavesCleanly: false, withServices: true };
     }
     if (active.length === 0)

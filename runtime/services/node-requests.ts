@@ -63,7 +63,7 @@ export class NodeRequests {
     const invalid = request.request === "roster" ? undefined : validateAttributeRequest(request);
     if (invalid !== undefined) refuse("bad-value", invalid);
     else if (standing?.established !== true) {
-      refuse("no-coordinator", "The cluster has not formed a view yet. Ask again in a moment.");
+      refuse("no-coordinator", "The cluster has not formed a view yet. Try again in a moment.");
     } else if (this.#pending.size + this.#attributes.size >= MAX_PENDING_REQUESTS) {
       refuse("busy", `${MAX_PENDING_REQUESTS} requests are already pending. Try again later.`);
     } else if (isReleaseTooNew(request, standing)) {
@@ -144,7 +144,7 @@ export class NodeRequests {
     if (standing.established) this.#attributes.viewEstablished(standing);
     if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== coordinator) {
       const reason =
-        'The coordinator changed before it answered, so this may be done or still under way. Check "systole status" before you ask again.';
+        'The coordinator changed before it answered, so this may be done or still under way. Check "systole status" before you retry.';
       for (const requestId of this.#pending)
         this.respond(this.#config.self, requestId, { outcome: "refused", code: "coordinator-changed", reason });
     }

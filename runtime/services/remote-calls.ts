@@ -69,7 +69,7 @@ export class RemoteCalls {
       const current = this.#members.get(from)?.incarnation;
       if (current === incarnation || (current === undefined && isOn !== true)) continue;
       this.#requesters.delete(id);
-      const why = `the node that asked for it ${current === undefined ? "is gone" : "has started again"}`;
+      const why = `the node that asked for it ${current === undefined ? "is gone" : "has restarted"}`;
       this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });
     }
   }

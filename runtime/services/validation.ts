@@ -130,7 +130,7 @@ function refusedVoters(next: Element, previous: Element, settings: VoteSettings)
   const wanted = wantedVotes(settings);
   const from = committedVoters(previous) ?? wanted;
   const to = after === undefined ? wanted : parseVoters(after);
-  const how = `The cluster changes it by itself after "nodes" in the configuration files, one vote at a time: change these files on all nodes, and start the nodes again one after the other.`;
+  const how = `The cluster changes it automatically to match "nodes" in the configuration files, one vote at a time: change these files on all nodes, and restart the nodes one at a time.`;
   if (to === undefined) return `${VOTERS} is "${after}", and should be ids with votes, such as "1:1 2:1 3:1". ${how}`;
   if (![...to.values()].some((votes) => votes > 0))
     return `With ${VOTERS} "${after}", no node would have a vote, and the cluster could never have quorum again. ${how}`;
@@ -146,9 +146,9 @@ function refusedArbiter(next: Element, previous: Element, settings: VoteSettings
   if (sameVoters && (before === undefined || after === undefined)) return undefined;
   const what =
     before === after || !sameVoters
-      ? `${VOTERS} and ${ARBITER} would count together what one of them may change at a time`
+      ? `${VOTERS} would change while ${ARBITER} is set or changes too`
       : `${ARBITER} would go from "${before}" to "${after}", to another register at once`;
-  return `${what}, which could give both sides of a partition a majority (split brain). The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
+  return `${what}, which could give both sides of a partition a majority (split brain). The cluster changes both automatically, to match "nodes" and "quorum.arbiter" in the configuration files.`;
 }
 
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {

@@ -151,7 +151,7 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
         cluster.signal(three, "SIGSTOP");
       },
       "rack",
-      /Before that failed bmc: /,
+      /Earlier attempts failed: bmc: /,
     ],
     [
       "killed, and its BMC lies",
@@ -161,14 +161,14 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
         cluster.signal(three, "SIGKILL");
       },
       "rack",
-      /Before that failed bmc: the power is still read as on/,
+      /Earlier attempts failed: bmc: the power is still read as on/,
     ],
     [
       "without power",
       "silent",
       () => rack.run("pdu-sim", "outlet", "rack", "3", "off"),
       "rack",
-      /Before that failed bmc: /,
+      /Earlier attempts failed: bmc: /,
     ],
   ];
   for (const [what, behaviour, breakIt, device, text] of troubles) {

@@ -43,7 +43,7 @@ describe("redfish with a third-party BMC", {
   test("trusts only the configured certificate", async () => {
     assert.deepEqual(await call("power", { fingerprints: "", ca: certificate }), { outcome: "power", power: "on" });
     assert.match(reasonOf(await call("power", { fingerprints: "" })), /fingerprints/);
-    assert.match(reasonOf(await call("power", { fingerprints: "AB:CD" })), /is not the one that was given/);
+    assert.match(reasonOf(await call("power", { fingerprints: "AB:CD" })), /does not match the pinned fingerprint/);
   });
 
   test("reports errors, and switches nothing", async () => {

@@ -232,7 +232,7 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
     ["wrong \\(systole:webhook\\)", "wrong \\(systole:webhook\\): parameter url must match"],
     ["away \\(systole:webhook\\)", "cannot be reached \\(ECONNREFUSED\\)"],
   ]) {
-    assert.match(status, new RegExp(`Alerts to ${id} do not get through from ${coordinator}: .*${reason}`));
+    assert.match(status, new RegExp(`Alerts to ${id} are not delivered from ${coordinator}: .*${reason}`));
   }
   await away.start();
   const late = await away.alert("/away", "the loss", (alert) => alert.kind === "node" && alert.state === "lost");

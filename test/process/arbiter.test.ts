@@ -84,7 +84,7 @@ test("one partition continues with the arbiter's vote, and the other never does 
   assert.match((await cluster.systole(winner, "status")).out, /The arbiter has a vote/);
   const refused = await cluster.systole(loser, "property", "set", "batch-limit", "8");
   assert.equal(refused.code, 1);
-  const cause = new RegExp(`given its vote to another half since: ${winner.name} went on in primary view \\d+`);
+  const cause = new RegExp(`given its vote to another partition since: ${winner.name} continued in primary view \\d+`);
   assert.match(refused.err, cause);
 
   await cluster.powerOff(winner);
@@ -113,7 +113,7 @@ test("one partition continues with the arbiter's vote, and the other never does 
     cluster.start(loser);
     const refusal = await cluster.until("it is refused", () => {
       const quorum = quorumOf(cluster, loser);
-      return quorum?.established === true && quorum.reason.includes(`${winner.name} went on in primary view`)
+      return quorum?.established === true && quorum.reason.includes(`${winner.name} continued in primary view`)
         ? quorum
         : undefined;
     });

@@ -103,7 +103,7 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
     tokenFile,
   );
   await does(2, "cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2));
-  await eventually(async () => /the arbiter has a vote; it can be asked/i.test(await does(2, "status")), "the vote");
+  await eventually(async () => /the arbiter has a vote; it is reachable/i.test(await does(2, "status")), "the vote");
 });
 
 test("a two-node cluster shrinks to one while its service keeps running, and the removed machine can rejoin", {
@@ -131,7 +131,7 @@ test("a two-node cluster shrinks to one while its service keeps running, and the
   await does(1, "resource", "create", "web", "dummy");
 
   const needed = await run(1, "member", "remove", "n2");
-  assert.match(needed.err, /its vote does not count any more\. Run "systole stop" there now/);
+  assert.match(needed.err, /only its vote was removed\. Run "systole stop" there now/);
   await does(2, "stop");
   // n2 exits once its leave request was received. n1 forms its new view after that.
   await eventually(async () => /quorum \(1 of 1 votes\) /.test(await does(1, "status")), "a view of n1 alone");

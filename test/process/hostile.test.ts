@@ -124,7 +124,7 @@ test("a full disk stops only that node, with a message; it does not restart on a
   assert.equal(spawnSync("mount", ["-o", "remount,ro", disk]).status, 0);
   cluster.start(three);
   assert.equal(await cluster.ended(three), 74);
-  assert.match(lastLine(cluster, three), /^systole: The state directory .*mounted read-only: mount it for writing/);
+  assert.match(lastLine(cluster, three), /^systole: The state directory .*mounted read-only: remount it read-write/);
   assert.equal(spawnSync("mount", ["-o", "remount,rw", disk]).status, 0);
   rmSync(join(disk, "filler"));
   cluster.start(three);

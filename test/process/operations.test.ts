@@ -196,12 +196,12 @@ async function mistakes({ cluster, one }: Trio): Promise<void> {
   writeFileSync(file, configuration(cluster, { resources: delayed + own(marks(cluster)) }));
   const refused = await cluster.systole(one, "cib", "apply", file);
   assert.equal(refused.code, 65);
-  assert.match(refused.err, /Nothing was changed.*The parameter delay must be a length of time/s);
+  assert.match(refused.err, /Nothing was changed.*The parameter delay must be a duration/s);
   assert.match(await mustRun(cluster, one, "cib", "apply", file, "--force"), /Applied/);
   await cluster.event("app refused", mistake, (event) => event.code === "start-failed" && event.resource === "app");
   await cluster.until("rest", () => (cluster.status(one)?.transition === undefined ? true : undefined));
   await eventually(
-    async () => /app: start .*parameter delay must be a length of time/.test(await mustRun(cluster, one, "status")),
+    async () => /app: start .*parameter delay must be a duration/.test(await mustRun(cluster, one, "status")),
     "the status names the failed start",
   );
   assert.deepEqual(

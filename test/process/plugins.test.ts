@@ -115,7 +115,7 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
   assert.match(updated.out, /It asks for what it asked for before:/);
   assert.match(
     updated.out,
-    /Started beside the present one: it starts and sees what the present one sees\.\n {3}monitor of light {2}both say running/,
+    /Started beside the present one: it starts and reports the same states as the present version\.\n {3}monitor of light {2}both say running/,
   );
   for (const node of cluster.nodes.filter(({ name }) => name !== home.name))
     assert.match(updated.out, new RegExp(`On ${node.name}: it starts`));
@@ -124,14 +124,16 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
   const blind = await run(1, home, "update", "./blind.ts", "--yes");
   assert.match(
     blind.err,
-    /Nothing was changed: the new version does not see what the present one sees: light \(running before, stopped now\)\./,
+    /Nothing was changed: the new version reports other states than the present one: light \(running before, stopped now\)\./,
   );
 
   const elsewhere = cluster.nodes.find((node) => node.name !== home.name) ?? home;
   const blindElsewhere = await run(1, elsewhere, "update", "./blind.ts", "--yes");
   assert.match(
     blindElsewhere.err,
-    new RegExp(`Nothing was changed: On ${home.name}: the new version does not see what the present one sees: light`),
+    new RegExp(
+      `Nothing was changed: On ${home.name}: the new version reports other states than the present one: light`,
+    ),
     "the node that the resource runs on is asked, whoever asks",
   );
 
@@ -144,14 +146,11 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
   const watched = await run(0, home, "update", "./third.ts", "--canary", "--for", "2500ms", "--yes");
   assert.match(
     watched.out,
-    /Watched beside the present one for 2\.5 s: it starts and sees what the present one sees in [23] rounds\./,
+    /Watched beside the present one for 2\.5 s: it starts and reports the same states as the present version in [23] rounds\./,
   );
   await runsEverywhere(cluster, "third");
 
-  assert.match(
-    (await run(0, home, "rollback", "lamp")).out,
-    /goes back to what it was before the last update \(second\.ts\)\./,
-  );
+  assert.match((await run(0, home, "rollback", "lamp")).out, /is rolled back to its previous version \(second\.ts\)\./);
   await runsEverywhere(cluster, "second");
   assert.match(
     (await run(1, home, "remove", "lamp")).err,

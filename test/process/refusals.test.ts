@@ -74,7 +74,7 @@ test("a state directory on a read-only file system", {
 }, async () => {
   const { code, line } = await refusal({}, "ro");
   assert.equal(code, 74);
-  assert.match(line, /EROFS.*mount it for writing/);
+  assert.match(line, /EROFS.*remount it read-write/);
 });
 
 test("a state directory on a full disk", { timeout: WAIT_MS, skip: NO_NAMESPACES }, async () => {

@@ -37,7 +37,7 @@ test("a node that missed a removal and coordinates after a restart of all does n
   await eventually(async () => /4 of 4 votes/.test(await mustRun(cluster, two, "status")), "the vote of n4");
   await stop(cluster, one);
   await cluster.together(two, three, four);
-  assert.match((await cluster.systole(two, "member", "remove", "n4")).err, /vote does not count any more/);
+  assert.match((await cluster.systole(two, "member", "remove", "n4")).err, /only its vote was removed/);
   await stop(cluster, four);
   await cluster.together(two, three);
   await mustRun(cluster, two, "member", "remove", "n4");

@@ -69,7 +69,7 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   assert.equal(await run("resource reinit db --node n3 --yes"), "n3 is copying.\n");
   assert.match(await run("resource action db fail --node n2", 1), /no room/);
   assert.match(await run("resource action db hang --node n2 --timeout 300ms --json", 69), /"timeout"/);
-  assert.match(await run("events"), /asks for the action "reinit" of db on n3/);
+  assert.match(await run("events"), /requested the action "reinit" of db on n3/);
   const disturbed = cluster.watch.events.slice(since).filter(({ code }) => /^(demote|stop)|fail/.test(code));
   assert.deepEqual(disturbed, []);
 

@@ -47,7 +47,7 @@ test("commands on three nodes", async (t) => {
     const plan = await run("resource", "restart", "store", "--plan");
     assert.match(plan, /^store: .* s of downtime \(estimate\)\.$/m);
     const reason = await cluster.event("the reason", since, { code: "because", resource: "store" });
-    assert.equal(reason.text, `store is restarted on ${home}, because a restart was asked for`);
+    assert.equal(reason.text, `store is restarted on ${home}, because a restart was requested`);
     await cluster.event("api runs again", since, { code: "start-done", resource: "api", node: home });
     const texts = cluster.watch.events.slice(since).map(({ text }) => text);
     assert.match(await run("cib", "history", "--limit", "1"), /new key \("store" will be restarted/);

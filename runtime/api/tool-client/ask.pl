@@ -31,7 +31,7 @@ $params .= ',"resource":' . hex_text($resource) if defined $resource && $resourc
 my $question = "{\"id\":1,\"method\":\"cluster-tool\",\"params\":{$params}}\n";
 while ($question ne '') {
   my $sent = syswrite($node, $question);
-  fail("The node of Systole has ended the connection: $!") unless defined $sent;
+  fail("The Systole node closed the connection: $!") unless defined $sent;
   substr($question, 0, $sent, '');
 }
 
@@ -39,7 +39,7 @@ while (my $line = <$node>) {
   next if $line =~ /^\{"push"/;
   # The last two: a read-only user, and a node of an older release.
   run_program() if $line =~ /"error":\{"code":"(needs-process|not-allowed|request-invalid)"/;
-  fail("The node of Systole refuses: $1") if $line =~ /"error":.*"message":"(.*)"/;
+  fail("The Systole node refused the request: $1") if $line =~ /"error":.*"message":"(.*)"/;
   my ($code) = $line =~ /"code":(\d+)/;
   my ($out) = $line =~ /"out":"([0-9a-f]*)"/;
   my ($err) = $line =~ /"err":"([0-9a-f]*)"/;
@@ -48,4 +48,4 @@ while (my $line = <$node>) {
   print STDERR pack('H*', $err);
   exit $code;
 }
-fail('The node of Systole has ended the connection without an answer.');
+fail('The Systole node closed the connection without a response.');

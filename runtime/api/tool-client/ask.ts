@@ -20,7 +20,7 @@ function runProgram(): never {
 const node = connect({ path });
 node.once("error", runProgram);
 node.on("connect", () => node.off("error", runProgram).on("error", ({ message }) => fail(message)));
-node.on("end", () => fail("The node of Systole has ended the connection without an answer."));
+node.on("end", () => fail("The Systole node closed the connection without a response."));
 const params = {
   quick: true,
   name: tool,
@@ -38,7 +38,7 @@ node.setEncoding("utf8").on("data", (text: string) => {
     if (line.startsWith('{"push"')) continue;
     if (/"error":\{"code":"(needs-process|not-allowed|request-invalid)"/.test(line)) runProgram();
     const refusal = /"error":.*"message":"(.*)"/.exec(line)?.[1];
-    if (refusal !== undefined) fail(`The node of Systole refuses: ${refusal}`);
+    if (refusal !== undefined) fail(`The Systole node refused the request: ${refusal}`);
     const [, code] = /"code":(\d+)/.exec(line) ?? [];
     const [, out = ""] = /"out":"([0-9a-f]*)"/.exec(line) ?? [];
     const [, err = ""] = /"err":"([0-9a-f]*)"/.exec(line) ?? [];

@@ -176,6 +176,6 @@ function omissionText({ services }: Observation, { resource, text }: OperationSp
   const isNamed = (definition: Definition): boolean =>
     definition.id === resource || (definition.kind === "clone" && definition.content.id === resource);
   return services.some(({ definition }) => isNamed(definition))
-    ? `Only what an agent runs has operations, so "${text}" was left out. Name a primitive or an instance of one.`
-    : `The CIB has no resource "${resource}", so "${text}" was left out. Name a resource as the status above does.`;
+    ? `Only primitives have operations, so "${text}" was ignored. Name a primitive or an instance of one.`
+    : `The CIB has no resource "${resource}", so "${text}" was ignored. Name a resource as the status above does.`;
 }

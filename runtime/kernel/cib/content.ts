@@ -30,7 +30,7 @@ export function validateValue(what: string, text: string): string | undefined {
   const found = INVALID_CHARACTER.exec(text)?.[0];
   if (found === undefined) return undefined;
   const code = (found.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-  return `${what} has a character that a CIB cannot hold (U+${code}, at place ${text.indexOf(found) + 1}). Remove it.`;
+  return `${what} has a character that a CIB cannot hold (U+${code}, at position ${text.indexOf(found) + 1}). Remove it.`;
 }
 
 /** Strips colours and replaces other invalid characters with U+FFFD. */
@@ -84,7 +84,7 @@ export function validateElement(element: Element, level: number): string | undef
 
 export function validateDepth(name: string, level: number): string | undefined {
   return level > DOCUMENT_LIMITS.depth
-    ? `<${name}> would stand more than ${DOCUMENT_LIMITS.depth} levels deep. Put it further up.`
+    ? `<${name}> would be nested more than ${DOCUMENT_LIMITS.depth} levels deep. Reduce the nesting.`
     : undefined;
 }
 

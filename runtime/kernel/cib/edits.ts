@@ -52,7 +52,7 @@ export function sanitizeEdits(
 ): { readonly ok: true; readonly edits: readonly CibEdit[] } | RefusedEdit {
   if (edits.length > MESSAGE_LIMITS.editsOfRequest) {
     return refused(
-      `A change of ${edits.length} edits is too long; at most ${MESSAGE_LIMITS.editsOfRequest} go in one. Split it.`,
+      `A change of ${edits.length} edits is too long; the limit is ${MESSAGE_LIMITS.editsOfRequest}. Split it.`,
     );
   }
   const valid: CibEdit[] = [];
@@ -123,14 +123,14 @@ function validateEdit(cib: Element, edit: CibEdit): string | undefined {
   }
   if (edit.edit === "set") return validateSet(cib, edit.path, edit.attributes);
   if (edit.edit === "delete") {
-    if (edit.path.length === 0) return "The whole CIB cannot be deleted. Name what is to go.";
+    if (edit.path.length === 0) return "The whole CIB cannot be deleted. Name the element to delete.";
     const section = edit.path.length === 1 && SECTIONS.includes(edit.path[0]?.name ?? "");
-    return section ? `${formatPath(edit.path)} must be there. Delete what stands in it instead.` : undefined;
+    return section ? `${formatPath(edit.path)} is required. Delete its children instead.` : undefined;
   }
   if (edit.parent.length === 0) {
     return SECTIONS.includes(edit.element.name) && edit.element.attributes["id"] === undefined
       ? undefined
-      : `<${edit.element.name}> has no place directly below <cib>. Put it in the configuration or the status section.`;
+      : `<${edit.element.name}> is not allowed directly below <cib>. Put it in the configuration or the status section.`;
   }
   return validatePath(edit.parent) ?? missingParent(cib, edit.parent);
 }
@@ -144,7 +144,7 @@ function validateSet(
   const excess = validateAttributeCount(cib, path, attributes);
   if (excess !== undefined) return excess;
   const reserved = RESERVED.find((name) => attributes[name] !== undefined);
-  if (reserved !== undefined) return `${reserved} of <cib> follows from the history of the cluster and cannot be set.`;
+  if (reserved !== undefined) return `${reserved} of <cib> is maintained by the cluster and cannot be set.`;
   const adminEpoch = attributes["admin_epoch"];
   if (adminEpoch === undefined) return undefined;
   const rises =
@@ -172,7 +172,7 @@ function validatePath(path: CibPath): string | undefined {
   const first = path[0]?.name ?? "";
   return SECTIONS.includes(first) && path[0]?.id === undefined
     ? undefined
-    : `${formatPath(path)} leads nowhere: below <cib> are only <configuration> and <status>.`;
+    : `${formatPath(path)} is not a valid path: <cib> has only <configuration> and <status>.`;
 }
 
 /** Missing sections on the path are created, but an element with an id must exist. */
@@ -181,7 +181,7 @@ function missingParent(cib: Element, parent: CibPath): string | undefined {
   for (const [depth, step] of parent.entries()) {
     found = found && childWith(found, step.name, step.id);
     if (found !== undefined || step.id === undefined) continue;
-    return `${formatPath(parent.slice(0, depth + 1))} is not there. Create it first.`;
+    return `${formatPath(parent.slice(0, depth + 1))} does not exist. Create it first.`;
   }
   return undefined;
 }

@@ -238,7 +238,7 @@ export class Formation {
       return;
     }
     if (offer.log?.difference === "whole") {
-      const text = `The document from node ${this.#deps.coordinator} does not have the digest that goes with it. Start this node again; if it comes back, the nodes run different releases.`;
+      const text = `The document from node ${this.#deps.coordinator} does not match its digest. Restart this node; if the error recurs, check that all nodes run the same release.`;
       outlet.selfTerminate("diverged", text);
       return;
     }
@@ -269,7 +269,7 @@ export class Formation {
     const isNew = offer.primaryNumber === 0 || offer.primaryNumber > promised;
     if (verdict.primary !== offer.primaryNumber > 0 || !isVoted || !isNew) {
       const text =
-        `Node ${this.#deps.coordinator} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but here it is not so: ` +
+        `Node ${this.#deps.coordinator} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but this node disagrees: ` +
         `${verdict.reason} The view stays as it is; check that all nodes have the same quorum settings and release.`;
       outlet.emit({ type: "note", code: "verdict-differs", text });
       return;

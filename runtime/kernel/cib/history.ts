@@ -170,10 +170,12 @@ export function documentAfter(
     const change = history[at];
     if (change === undefined || change.number <= number) break;
     if (change.patch === undefined) {
-      return { refused: `Change ${change.number} was too long to be remembered, so what was before it is not known.` };
+      return {
+        refused: `Change ${change.number} was too large for the history, so earlier versions cannot be restored.`,
+      };
     }
     const patched = applyPatchset(found, change.patch.back);
-    if (!patched.ok) return { refused: `Change ${change.number} cannot be taken back in memory. ${patched.reason}` };
+    if (!patched.ok) return { refused: `Change ${change.number} cannot be reverted. ${patched.reason}` };
     found = patched.cib;
   }
   const oldest = history[0]?.number;

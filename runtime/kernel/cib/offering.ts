@@ -279,5 +279,5 @@ function broadcast({ view, outlet }: Pick<OfferingDeps, "view" | "outlet">, mess
 }
 
 export function formatMismatch(node: NodeId, cause: string): string {
-  return `The log of node ${node} does not continue as it should: ${cause} It is fetched as a whole.`;
+  return `The log of node ${node} cannot be applied: ${cause} Its whole CIB is fetched instead.`;
 }

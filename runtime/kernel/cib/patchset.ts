@@ -177,7 +177,7 @@ function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | u
     const at = indexOfChild(children, step.name, step.id);
     const child = children[at];
     const childPath = { step, above: path };
-    if (child === undefined) return `${formatLinkedPath(childPath)} is not there.`;
+    if (child === undefined) return `${formatLinkedPath(childPath)} does not exist.`;
     if (below.deleted) {
       for (let one = at; one >= 0; one = indexOfChild(children, step.name, step.id, one + 1)) gone.add(one);
       continue;
@@ -206,7 +206,7 @@ function place(
   for (const [count, { position, child }] of placed.entries()) {
     const { id } = child.attributes;
     if (position <= last || position > staying.length + count)
-      return `${formatLinkedPath(path)} cannot have ${child.name} ${id ?? ""} at place ${position}.`;
+      return `${formatLinkedPath(path)} cannot have ${child.name} ${id ?? ""} at position ${position}.`;
     if (id !== undefined && indexOfChild(staying, child.name, id) >= 0)
       return `${formatLinkedPath(path)} already has ${child.name} ${id}.`;
     last = position;

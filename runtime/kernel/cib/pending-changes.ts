@@ -119,7 +119,7 @@ export class PendingChanges {
     if (!open.sent) {
       return refuse(id, "unavailable", `${cause} Nothing was changed. Try again when the cluster has formed.`);
     }
-    const reason = `${cause} The change may or may not have been made. Ask again with the same id: it is not made twice.`;
+    const reason = `${cause} The change may or may not have been made. Retry with the same id: it is applied at most once.`;
     return { type: "answer", requestId: id, outcome: { outcome: "unknown", reason } };
   }
 }

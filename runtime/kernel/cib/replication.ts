@@ -222,7 +222,7 @@ export class Replication {
     const { log, recentStatus } = this.#deps;
     const done = isBugInjected(this.#deps, "client-table-lost") ? undefined : log.recent.get(request.id);
     if (done !== undefined && !this.#mayLog(request)) {
-      const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#obstacle.reason}`;
+      const reason = `The change is in this node's log, but only a primary view can commit it. ${this.#obstacle.reason}`;
       this.#respond(from, request.id, { outcome: "unknown", reason });
       return true;
     }
@@ -303,7 +303,7 @@ export class Replication {
     if (this.#behind) return;
     if (message.sequence !== this.#sequence + 1) {
       this.#fallBehind(
-        `Change ${message.sequence} of the view came after ${this.#sequence}: what is between could not be read here.`,
+        `Change ${message.sequence} of the view came after ${this.#sequence}: the changes in between could not be read.`,
       );
       return;
     }
@@ -443,15 +443,15 @@ export class Replication {
     this.#stallReported = first.sequence;
     const late = this.#deps.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
-      `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
+      `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms for node ${late.map((member) => member.id).join(", ")} to store it. ` +
       `Changes are acknowledged when all members have stored them, so it is removed from the membership. Check its log and its disk.`;
     this.#deps.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
     for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "exclude", node: id });
   }
 }
 
-const TOO_MANY_CHANGES = "This change alters more than the other nodes can receive at once. Split it.";
+const TOO_MANY_CHANGES = "This change is too large to replicate. Split it.";
 
 const TOO_LARGE =
-  `With this change the CIB would be larger than ${MAX_CIB_BYTES / 1024 / 1024} MiB, and a node that joins could not be given all of it. ` +
+  `With this change the CIB would be larger than ${MAX_CIB_BYTES / 1024 / 1024} MiB, and a node that joins could not receive it. ` +
   `Keep long texts in files, and remove what is not needed.`;

@@ -186,7 +186,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#reachableStale = true;
     this.#negotiation.reconsider();
     if (outcome === "goes-on") {
-      const text = `This node was paused for ${resume.silentMs} ms. The others still count it as a member, so it goes on.`;
+      const text = `This node was paused for ${resume.silentMs} ms. The others still count it as a member, so it continues.`;
       this.#note("woke", text);
       return;
     }

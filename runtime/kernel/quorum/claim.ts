@@ -36,7 +36,7 @@ export type ClaimState =
   | { readonly state: "refused" | "unreachable"; readonly text: string; readonly advisesOverride?: true };
 
 export class ArbiterClaim {
-  state: ClaimState = { state: "asking", text: "The arbiter has been asked and has not answered yet." };
+  state: ClaimState = { state: "asking", text: "Waiting for the arbiter's response." };
   readonly #deps: ClaimDeps;
   readonly #untilMs: number;
   #override: boolean;
@@ -94,8 +94,8 @@ export class ArbiterClaim {
     else if (pending.written === undefined && outcome.outcome === "absent") this.#onEmptyRegister(nowMs);
     else {
       if (pending.written !== undefined) this.#unconfirmed.add(pending.written.claim);
-      const cause = "reason" in outcome ? outcome.reason : `It answered "${outcome.outcome}" to what it was not asked.`;
-      const text = `The arbiter cannot be asked: ${cause} Retrying. Check the arbiter and the network path to it.`;
+      const cause = "reason" in outcome ? outcome.reason : `Its response "${outcome.outcome}" is unexpected.`;
+      const text = `The request to the arbiter failed: ${cause} Retrying. Check the arbiter and the network path to it.`;
       this.#pause("unreachable", text, RETRY_MS, nowMs);
     }
   }
@@ -123,7 +123,7 @@ export class ArbiterClaim {
   #evaluate(text: string, tag: string, nowMs: number): void {
     const held = parseLineage(text);
     if (held === undefined) {
-      const refusal = `What stands in the arbiter's register is not a lineage of a cluster: something else is kept there. Give the cluster a register of its own.`;
+      const refusal = `The arbiter's register holds data that is not from a Systole cluster. Give the cluster a register of its own.`;
       this.#pause("refused", refusal, REFUSED_RETRY_MS, nowMs);
       return;
     }
@@ -154,12 +154,12 @@ export class ArbiterClaim {
   #conflict(nowMs: number): void {
     this.#conflicts += 1;
     if (this.#conflicts % MAX_CONFLICTS_IN_A_ROW !== 0) this.#read();
-    else this.#pause("unreachable", "Others are writing into the arbiter's register just now.", RETRY_MS, nowMs);
+    else this.#pause("unreachable", "Concurrent writes to the arbiter's register keep conflicting.", RETRY_MS, nowMs);
   }
 
   #onEmptyRegister(nowMs: number): void {
     const text =
-      `The arbiter's register is empty: it has lost what it knew, so nobody can say whether another half has gone on. A majority of the ` +
+      `The arbiter's register is empty: its state is lost, so it is unknown whether another partition has continued. A majority of the ` +
       `nodes reinitialises it automatically; until then it gives no vote.`;
     this.#pause("refused", text, REFUSED_RETRY_MS, nowMs);
   }

@@ -64,8 +64,8 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   if (isBugInjected(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
   if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
   const reason =
-    `The arbiter has given its vote to another half since: node ${held.members.join(", node ")} went on in primary view ${held.number}, of which ` +
-    `nothing is known here, and what was acknowledged there would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`;
+    `The arbiter has given its vote to another partition since: node ${held.members.join(", node ")} continued in primary view ${held.number}, which ` +
+    `this partition has not seen, so its committed changes would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`;
   return { granted: false, code: "others-went-on", reason };
 }
 

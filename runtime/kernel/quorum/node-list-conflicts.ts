@@ -84,7 +84,7 @@ export function formatOwnConflict({ entry, theirs, others }: NodeListConflict, n
   const files = `${others.length === 1 ? "the file" : "the files"} of ${others.map(nameOf).join(", ")}`;
   return (
     `This node's configuration file says that id ${entry.id} is ${entry.name}${place}, but ${files} that id ${theirs.id} is ${theirs.name}. ` +
-    `With that a healthy node could be fenced, so this node takes no part and stops; the others go on. ` +
+    `The wrong node could be fenced, so this node stops; the others continue. ` +
     `Make "nodes" the same in the configuration file of every node, then start it again.`
   );
 }
@@ -93,6 +93,6 @@ export function formatOwnConflict({ entry, theirs, others }: NodeListConflict, n
 export function formatPeerConflict({ member, entry, theirs }: NodeListConflict): string {
   return (
     `The configuration file of the node with id ${member} says that id ${entry.id} is ${entry.name}, but here id ${theirs.id} is ${theirs.name}. ` +
-    `It must not take part like this. Make "nodes" the same in the configuration file of every node, then start that node again.`
+    `That node must not join. Make "nodes" the same in the configuration file of every node, then start that node again.`
   );
 }

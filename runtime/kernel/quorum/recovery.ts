@@ -67,7 +67,7 @@ export function continuesRecoveredView(config: EffectiveQuorum, view: View, stat
 export function formatContinuedReason(votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"), ` +
-    `because no member of the view before is missing.`
+    `because no member of the previous view is missing.`
   );
 }
 
@@ -75,7 +75,7 @@ export function formatContinuedReason(votes: number, expectedVotes: number): str
 export function formatRecoverySteps(recovery: Recovery | undefined): string {
   if (recovery === undefined || isRecovered(recovery)) return "";
   const { unconfirmed, confirmed, lossAccepted } = recovery;
-  const accept = `run "${START_OVERRIDE_COMMAND}" here: changes that only the lost nodes have are lost then`;
+  const accept = `run "${START_OVERRIDE_COMMAND}" here: this discards changes that only the lost nodes have`;
   if (unconfirmed.length === 0) {
     return ` ${names(confirmed)} ${confirmed.length === 1 ? "is" : "are"} confirmed off. If lost for good, one step is left: ${accept}.`;
   }
@@ -98,7 +98,7 @@ export function withoutRecoveryAtStart({ reason, advisesRecovery }: QuorumReason
 export function formatRecoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +
-    `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only where they reach this node, or take them out of "nodes" in the configuration file.`
+    `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only if they can reach this node, or remove them from "nodes" in the configuration file.`
   );
 }
 

@@ -43,7 +43,7 @@ function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
   const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
   const risk = areOff
-    ? `A node that is confirmed off may still have newer changes: start it, or give them up with "${START_OVERRIDE_COMMAND}".`
+    ? `A node that is confirmed off may still have newer changes: start it, or discard them with "${START_OVERRIDE_COMMAND}".`
     : "A node that is only cut off runs them too.";
   const reason =
     absent.length === 0

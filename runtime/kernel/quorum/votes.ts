@@ -114,7 +114,7 @@ function reasonFor(
 
 function refusedReason({ votes, expectedVotes }: VoteCount): string {
   return (
-    `No quorum: ${votes} of ${expectedVotes} expected votes are here, which would do, but the transport's cluster engine reports no quorum, or does not run here. ` +
+    `No quorum: ${votes} of ${expectedVotes} expected votes are here, which is enough, but the transport's cluster engine reports no quorum, or does not run here. ` +
     `Check it (Corosync: "corosync-quorumtool -s"), and compare its nodes and votes with those of Systole.`
   );
 }
@@ -179,7 +179,8 @@ function startObstacle(
     count.votes * 2 <= all &&
     !hasLastSurvivor(config, view, states)
   ) {
-    const hint = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
+    const hint =
+      recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to continue with the available data` : "";
     return (
       `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
       `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${hint}.`
@@ -199,7 +200,7 @@ function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): st
   const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
   if (holdsTieBreaker && count.votes * 2 === count.expectedVotes) return undefined;
   const damaged =
-    count.damaged.length > 0 ? ` (${names(config, idsOf(count.damaged))} count no vote until caught up)` : "";
+    count.damaged.length > 0 ? ` (${names(config, idsOf(count.damaged))} cannot vote until resynchronized)` : "";
   return (
     `No quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${damaged} and ${count.quorumVotes} are needed. ` +
     `${view.backendQuorate === true ? `The transport's cluster engine reports a quorum, but both have to agree. ` : ""}` +
@@ -294,7 +295,7 @@ function primaryReason(
   arbiter: QuorumVerdict["arbiter"],
 ): string {
   const away = missing.map((member) => `${nameOf(config, member.id)} (${ABSENCE_TEXT[member.account]})`);
-  const rest = away.length > 0 ? `; of the previous primary view these are away: ${away.join(", ")}` : "";
+  const rest = away.length > 0 ? `; absent members of the previous primary view: ${away.join(", ")}` : "";
   const device = count.device > 0 ? `, ${count.device} more from the quorum device,` : "";
   const vote =
     arbiter === "granted"
@@ -307,7 +308,7 @@ const ABSENCE_TEXT: Readonly<Record<AbsenceCause, string>> = {
   left: "left cleanly",
   fenced: "confirmed off",
   outvoted: "outvoted by the majority here",
-  "loss-accepted": "taken as gone, losses are accepted",
+  "loss-accepted": "assumed off, because acceptLoss is set",
   unaccounted: "may still be active",
 };
 
@@ -370,7 +371,7 @@ export function refuseImpossible(config: QuorumConfig): string | undefined {
     return `expected_votes is ${expected}. Use a whole number of at least 1.`;
   const needed = Math.floor(expected / 2) + 1;
   if (needed > sum && !config.autoTieBreaker) {
-    return `expected_votes is ${expected}, so ${needed} votes would be a quorum and all nodes together have ${sum}: nothing could ever be quorate, and nobody could change it back. Use at most ${2 * sum - 1}.`;
+    return `expected_votes is ${expected}, so ${needed} votes would be a quorum and all nodes together have ${sum}: nothing could ever be quorate, and the setting could not be reverted. Use at most ${2 * sum - 1}.`;
   }
   // The mode takes effect when two votes are expected: the first node is alone at first, and a third may join.
   const fitsPair = config.nodes.every(({ votes }) => votes <= 1) && sum >= Math.min(2, config.nodes.length);

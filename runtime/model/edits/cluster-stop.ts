@@ -70,7 +70,7 @@ export function exitNodesEdits(cib: Element): EditResult {
   const edits = [note(NOTES.ending, formatIncarnations(cib)), note(NOTES.empty, formatIncarnations(cib, busy))];
 
   const empty = remoteNames(nodes, ({ name, state }) => !busy.has(name) && state !== "unclean" && isSeen(cib, name));
-  return plan(empty === "" ? edits : [...edits, note(NOTES.emptyRemotes, empty)], "All nodes end.");
+  return plan(empty === "" ? edits : [...edits, note(NOTES.emptyRemotes, empty)], "All nodes shut down.");
 }
 
 function remoteNames(nodes: readonly NodeStatus[], isMeant: (node: NodeStatus) => boolean): string {

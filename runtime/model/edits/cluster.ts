@@ -132,7 +132,7 @@ export function nodeAttributeEdits(
   const optionTarget = nodeTarget(node, kind);
   if (value !== undefined) {
     if (kind === "capacity" && !INTEGER.accepts(value)) {
-      return { refused: `A capacity is ${INTEGER.wanted}, and "${value}" is none.` };
+      return { refused: `A capacity is ${INTEGER.wanted}, not "${value}".` };
     }
     const edits = [...nodeEntryEdits(node), ...setOption(cib, optionTarget, attribute, value)];
     const done = edits.length === 0 ? "is already" : "is now";

@@ -22,7 +22,7 @@ export function levelsOf(cib: Element): Level[] {
   const levels = (configSection(cib, "fencing-topology")?.children ?? []).map((one) => {
     const { id = "", target, index, devices = "" } = one.attributes;
     const { "target-pattern": pattern, "target-attribute": attribute, "target-value": value } = one.attributes;
-    const others = pattern === undefined ? `nodes with ${attribute}=${value}` : `nodes like ${pattern}`;
+    const others = pattern === undefined ? `nodes with ${attribute}=${value}` : `nodes matching ${pattern}`;
     return { id, target: target ?? others, level: Number(index), devices: devices.split(",").map((id) => id.trim()) };
   });
   return levels.sort((a, b) => (a.target === b.target ? a.level - b.level : a.target < b.target ? -1 : 1));
@@ -44,8 +44,7 @@ export function refusedDevice(cib: Element, id: string): Refused | undefined {
 export function addLevelEdits(cib: Element, nodeName: string, level: string, devices: readonly string[]): EditResult {
   const node = findAnyNode(cib, nodeName);
   if ("refused" in node) return node;
-  if (!POSITIVE.accepts(level))
-    return { refused: `A level is ${POSITIVE.wanted}, and "${level}" is none.`, code: "level" };
+  if (!POSITIVE.accepts(level)) return { refused: `A level is ${POSITIVE.wanted}, not "${level}".`, code: "level" };
   for (const device of devices) {
     const refusal = refusedDevice(cib, device);
     if (refusal !== undefined) return refusal;

@@ -18,7 +18,7 @@ export const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 /** The scheduler reads timeouts as integers with a unit, and would ignore "0.5min" or "PT1M". */
 function duration(leastMs: number): ValueKind {
   return {
-    wanted: `a length of time${leastMs > 0 ? " above 0" : ""}, such as "500ms", "20s" or "5min"`,
+    wanted: `a duration${leastMs > 0 ? " above 0" : ""}, such as "500ms", "20s" or "5min"`,
     accepts: (value) => /^\d{1,9}[a-z]*$/i.test(value) && (parseMilliseconds(value) ?? -1) >= leastMs,
   };
 }

@@ -118,7 +118,7 @@ export function updatePluginEdits(cib: Element, kind: string, name: string, vers
   if (known.current.sha512 === version.sha512) {
     return plan([], `The cluster has this version of the ${kind} ${name} already.`);
   }
-  const text = `The cluster uses a new version of the ${kind} ${name}; "systole plugin rollback ${name}" goes back to the one before.`;
+  const text = `The cluster uses a new version of the ${kind} ${name}; "systole plugin rollback ${name}" restores the previous one.`;
   return put(cib, { kind, name, current: version, previous: known.current }, text);
 }
 
@@ -128,7 +128,7 @@ export function rollbackPluginEdits(cib: Element, name: string, kind?: string): 
   if ("refused" in known) return known;
   if (known.previous === undefined) {
     return {
-      refused: `The ${known.kind} ${name} was not updated since it was added, so there is nothing to go back to.`,
+      refused: `The ${known.kind} ${name} was not updated since it was added, so there is nothing to roll back.`,
     };
   }
   // A rollback implies that the current version is faulty, so its monitor results are no reference.
@@ -136,7 +136,7 @@ export function rollbackPluginEdits(cib: Element, name: string, kind?: string): 
   return put(
     cib,
     entry,
-    `The ${known.kind} ${name} goes back to what it was before the last update (${known.previous.version ?? known.previous.source}).`,
+    `The ${known.kind} ${name} is rolled back to its previous version (${known.previous.version ?? known.previous.source}).`,
   );
 }
 

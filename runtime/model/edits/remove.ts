@@ -18,7 +18,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const levels = fromLevels(cib, ids);
   const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
   if (losses.length > 0 && !force) {
-    const text = `Others need "${id}", so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway.`;
+    const text = `"${id}" has dependents, so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway.`;
     return { refused: text, code: "needed" };
   }
   const others = [...ids].filter((one) => one !== id);

@@ -28,7 +28,7 @@ export function startEdits(cib: Element, id: string): EditResult {
   const notes = membersBelow(place.element)
     .filter(isStopped)
     .map((member) => `"${member.attributes["id"]}" in it stays stopped, because it has its own target-role.`);
-  return plan(edits, edits.length === 0 ? `"${id}" is already meant to run.` : `"${id}" will be started.`, notes);
+  return plan(edits, edits.length === 0 ? `"${id}" is already enabled.` : `"${id}" will be started.`, notes);
 }
 
 export function stopEdits(cib: Element, id: string): EditResult {
@@ -38,11 +38,7 @@ export function stopEdits(cib: Element, id: string): EditResult {
   const group = place.parents.find((parent) => parent.name === "group");
   const notes =
     group === undefined ? [] : [`The members after "${id}" in the group "${group.attributes["id"]}" stop with it.`];
-  return plan(
-    edits,
-    edits.length === 0 ? `"${id}" is already meant to be stopped.` : `"${id}" will be stopped.`,
-    notes,
-  );
+  return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : `"${id}" will be stopped.`, notes);
 }
 
 export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {

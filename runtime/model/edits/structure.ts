@@ -49,7 +49,7 @@ export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string
 function refusedMember({ element: one, parents }: ResourcePlace, group: string): Refused | undefined {
   const id = one.attributes["id"];
   if (one.name !== "primitive") {
-    return { refused: `"${id}" is a ${one.name}, and a group can hold only single resources.`, code: "not-a-member" };
+    return { refused: `"${id}" is a ${one.name}, and a group can hold only primitives.`, code: "not-a-member" };
   }
   const parent = parents.at(-1);
   if (parent === undefined) return undefined;
@@ -134,7 +134,7 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
   const option = promotable
     ? setOption(cib, optionTarget, "promotable", "true")
     : deleteOption(optionTarget, "promotable");
-  const summary = promotable ? `One instance of "${id}" is promoted now.` : `Nothing of "${id}" is promoted any more.`;
+  const summary = promotable ? `"${id}" is now promotable.` : `"${id}" is no longer promotable.`;
   return plan([...puts, ...option], summary);
 }
 
@@ -154,7 +154,7 @@ export function uncloneEdits(cib: Element, id: string): EditResult {
   const inner = clone.children.find(({ name }) => name === "primitive" || name === "group");
   const whole = clone.attributes["id"] ?? "";
   const around = deletionRoot(cib, whole);
-  if (inner === undefined || "refused" in around) return { refused: `"${whole}" has nothing in it.`, code: "empty" };
+  if (inner === undefined || "refused" in around) return { refused: `"${whole}" is empty.`, code: "empty" };
   const own = inner.attributes["id"] ?? "";
   const edits: CibEdit[] = [
     { edit: "delete", path: around.path },

@@ -38,8 +38,8 @@ export function addToTag(cib: Element, name: string, ids: readonly string[]): Ed
     if ("refused" in place) return place;
   }
   const members = [...new Set([...(before ?? []), ...ids])];
-  if (members.length === before?.length) return plan([], `"${name}" stands for ${members.join(", ")} already.`);
-  return plan([put(name, members)], `"${name}" stands for ${members.join(", ")} now.`);
+  if (members.length === before?.length) return plan([], `The tag "${name}" already contains ${members.join(", ")}.`);
+  return plan([put(name, members)], `The tag "${name}" now contains ${members.join(", ")}.`);
 }
 
 /** Deletes the tag if `ids` is empty or no member remains. */
@@ -50,11 +50,11 @@ export function removeFromTag(cib: Element, name: string, ids: readonly string[]
   if (unknown !== undefined) {
     const hint = didYouMean(unknown, tag.members);
     return {
-      refused: `"${name}" does not stand for "${unknown}".${hint === "" ? ` It stands for ${tag.members.join(", ")}.` : hint}`,
+      refused: `The tag "${name}" does not contain "${unknown}".${hint === "" ? ` It contains ${tag.members.join(", ")}.` : hint}`,
     };
   }
   const left = ids.length === 0 ? [] : tag.members.filter((id) => !ids.includes(id));
-  if (left.length > 0) return plan([put(name, left)], `"${name}" stands for ${left.join(", ")} now.`);
+  if (left.length > 0) return plan([put(name, left)], `The tag "${name}" now contains ${left.join(", ")}.`);
   const needed = constraintsOn(cib, name);
   if (needed.length > 0) {
     const text = `Constraints name the tag "${name}": ${needed.join(", ")}. Remove them first: systole constraint remove ${needed[0]}`;

@@ -82,10 +82,13 @@ function resourcesIn({ attributes, children }: Element): string[] {
 export type TicketAction = "grant" | "revoke" | "standby" | "activate";
 
 const DONE: Readonly<Record<TicketAction, readonly [done: string, already: string]>> = {
-  grant: ["is granted to this cluster: what needs it may run here", "is granted already"],
-  revoke: ["is revoked: what needs it stops here", "is not granted"],
-  standby: ["is in standby: what needs it stops here, although the ticket stays", "is in standby already"],
-  activate: ["is no longer in standby: what needs it runs here while the ticket is granted", "is not in standby"],
+  grant: ["is granted to this cluster: resources that depend on it may run here", "is granted already"],
+  revoke: ["is revoked: the loss-policy of its constraints applies", "is not granted"],
+  standby: ["is in standby: this cluster keeps it, but resources that depend on it stop here", "is in standby already"],
+  activate: [
+    "is no longer in standby: resources that depend on it run here while the ticket is granted",
+    "is not in standby",
+  ],
 };
 
 export function ticketEdits(cib: Element, name: string, request: TicketAction, nowEpochSeconds: number): EditResult {

@@ -48,7 +48,7 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   }
   const merged = merge(created, was, runs, [stepOf(runs)], { conflicts });
   if (attributes["admin_epoch"] !== undefined) {
-    return { refused: `Change ${number} has raised admin_epoch, which never goes back. Nothing was changed.` };
+    return { refused: `Change ${number} has raised admin_epoch, which cannot be lowered. Nothing was changed.` };
   }
   if (conflicts.length > 0) return { refused: conflictText(number, conflicts), code: "overlap" };
   const edits: CibEdit[] = [];
@@ -98,7 +98,7 @@ function conflictText(number: number, conflicts: readonly string[]): string {
   const more =
     conflicts.length > MAX_CONFLICTS_SHOWN ? ` and ${conflicts.length - MAX_CONFLICTS_SHOWN} more places` : "";
   return (
-    `Change ${number} cannot be undone by itself, so nothing was changed: what it touched was changed again since (${shown}${more}). ` +
+    `Change ${number} cannot be undone by itself, so nothing was changed: later changes conflict with it (${shown}${more}). ` +
     `See "systole cib history", undo the later changes first, or edit the configuration.`
   );
 }

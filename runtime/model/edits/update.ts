@@ -78,7 +78,9 @@ export function primitiveOf(cib: Element, id: string): ResourcePlace | Refused {
     return { element: only, path: [...place.path, stepTo(only)], parents: [...place.parents, place.element] };
   }
   const names = members.map(({ attributes }) => attributes["id"]).join(", ");
-  return { refused: `"${id}" consists of others, which have their own parameters and monitors. Name one of ${names}.` };
+  return {
+    refused: `"${id}" is a ${place.element.name}: parameters and operations belong to its members. Name one of ${names}.`,
+  };
 }
 
 function paramEdits(cib: Element, id: string, [name, value]: Pair): EditResult {

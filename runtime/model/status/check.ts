@@ -59,7 +59,7 @@ function resourceFindings(resource: ResourceStatus, disabledAbove: boolean): Fin
   if (!isLeaf(resource)) return members.flatMap((member) => resourceFindings(member, disabled));
   if (isConnection(resource)) return [];
   if (activities.some(({ blocked }) => blocked)) {
-    return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
+    return [{ level: 2, text: `${id} has failed, and recovery is blocked` }];
   }
   const doubtful = activities.filter(({ unclean, leftRunning }) => unclean && !leftRunning).map(({ node }) => node);
   if (doubtful.length > 0) return [{ level: 2, text: `${id} is UNCLEAN on ${doubtful.join(", ")}` }];

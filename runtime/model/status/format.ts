@@ -301,11 +301,11 @@ export function transitionText({ number, confirmed, actions, reason }: Transitio
 }
 
 const STEPS = {
-  waiting: "waits for others",
+  waiting: "waiting for other actions",
   stopping: "step 1 of 2, stopping",
   stopped: "step 1 of 2 is done",
   starting: "step 2 of 2, starting",
-  migrating: "without a stop",
+  migrating: "live migration",
 } as const;
 
 /** "web moves from node1 to node2 (step 2 of 2, starting)" */

@@ -30,7 +30,7 @@ export function failedFences(status: ClusterStatus): string[] {
     const last = status.fencingHistory.findLast((record) => record.target === name && record.state !== "pending");
     if (state !== "unclean" || last?.state !== "failed") return [];
     return [
-      `${name} could not be fenced (${last.text ?? "no reason was given"}), so what it may run is not started elsewhere. Repair the fence device, or switch ${name} off and say so with "systole fence confirm ${name}".`,
+      `${name} could not be fenced (${last.text ?? "no reason was given"}), so its resources are not recovered. Repair the fence device, or power ${name} off and confirm it with "systole fence confirm ${name}".`,
     ];
   });
 }

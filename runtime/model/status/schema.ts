@@ -113,7 +113,7 @@ const ActivitySchema = Type.Object({
   leftRunning: Type.Optional(
     Type.Boolean({ description: "True when the node has left cleanly without stopping it; no fence is due." }),
   ),
-  blocked: Type.Boolean({ description: "Failed in a way that nothing is done about (a failed stop without fencing)." }),
+  blocked: Type.Boolean({ description: "Recovery is blocked, as after a failed stop without fencing." }),
 });
 export type Activity = Static<typeof ActivitySchema>;
 
@@ -168,7 +168,7 @@ const ResourceStatusSchema = Type.Cyclic(
 const FailureSchema = Type.Object({
   resource: Type.String(),
   node: Type.String(),
-  count: Type.Integer({ description: "1000000 means INFINITY: never again there until cleaned up." }),
+  count: Type.Integer({ description: "1000000 means INFINITY: banned from the node until a cleanup." }),
   threshold: Type.Optional(Type.Integer({ description: "migration-threshold, where it is set." })),
   operation: Type.Optional(
     Type.String({ description: "The operation whose one failure has banned it from the node." }),
@@ -275,12 +275,12 @@ const QuorumStatusSchema = Type.Object({
   acceptsLoss: Type.Boolean({ description: "Options that can lose acknowledged changes were accepted." }),
   arbiter: Type.Optional(
     Type.Object({
-      votes: Type.Boolean({ description: "It has a vote: half of the nodes can go on with it." }),
+      votes: Type.Boolean({ description: "It has a vote: with it, half of the nodes have quorum." }),
       reachable: Type.Optional(Type.Boolean({ description: "From the local node; absent when it was not asked yet." })),
       given: Type.Optional(
         Type.Object(
           { nodes: Type.Array(Type.String()), primaryNumber: Type.Integer() },
-          { description: "The half of the cluster that it was last given to, and its primary view." },
+          { description: "The partition that last received its vote, and its primary view." },
         ),
       ),
       text: Type.String({ description: "Human-readable text." }),
@@ -300,7 +300,7 @@ export const MoveSchema = Type.Object({
       Type.Literal("starting"),
       Type.Literal("migrating"),
     ],
-    { description: "migrating: without a stop." },
+    { description: "migrating: a live migration." },
   ),
 });
 export type ResourceMove = Static<typeof MoveSchema>;

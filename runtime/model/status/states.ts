@@ -11,7 +11,7 @@ export interface StateDisplay {
 
 /** Most urgent first: a resource has the first state that any of its instances or members has. */
 const RESOURCE_STATES = {
-  blocked: { tone: "bad", meaning: "It has failed, and the cluster can do nothing about it." },
+  blocked: { tone: "bad", meaning: "It has failed, and recovery is blocked." },
   unclean: { tone: "bad", meaning: "Its node has to be fenced. Until then, it may still be running there." },
   failed: { tone: "bad", meaning: "Its last operation has failed." },
   stopping: { tone: "busy", meaning: "A stop is in progress." },

@@ -78,7 +78,7 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
     "default",
   ),
   "priority-fencing-delay": option(
-    "In a split, delay the fencing of the node with the highest resource priority by this time.",
+    "In a network partition, delay the fencing of the node with the highest resource priority by this time.",
     "0",
   ),
   "remove-after-stop": IGNORED,
@@ -88,7 +88,7 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   ),
   "shutdown-lock": option("The services of a node that was stopped cleanly wait for it.", "false"),
   "shutdown-lock-limit": option("With shutdown-lock: how long they wait; 0: for ever.", "0"),
-  "start-failure-is-fatal": option("A service that could not start on a node is not tried there again.", "true"),
+  "start-failure-is-fatal": option("One failed start bans a resource from the node.", "true"),
   "startup-fencing": option("Fence nodes that have not been seen since the cluster started.", "true"),
   "stonith-action": option("What fencing does to a node: off or reboot.", "reboot"),
   "stonith-enabled": option("Fence lost nodes. Without this, services can run twice.", "true"),
@@ -107,14 +107,14 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
     "true",
   ),
   "systole-unfenced": option(
-    "The unfenced mode (systole cluster unfenced). With force, it also takes resources that are not stateless.",
+    "The unfenced mode (systole cluster unfenced). With force, it also allows resources that are not stateless.",
     "false",
   ),
   "transition-delay": IGNORED,
 };
 
 export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, OptionDescription>> = {
-  "allow-migrate": option("Move it without a stop, if its agent can.", "false"),
+  "allow-migrate": option("Use live migration, if its agent supports it.", "false"),
   "allow-unhealthy-nodes": option("Allow it to run on unhealthy nodes.", "false"),
   "clone-max": option("For a clone: how many instances run. Without this, one for each node."),
   "clone-min": option("For a clone: how many instances must run before its dependents start.", "0"),
@@ -125,8 +125,8 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   critical: option("When it fails, the resources grouped or colocated with it move too.", "true"),
   "failure-timeout": option("Failures expire after this time; 0: never.", "0"),
   "follow-carrier": option("For a virtual IP: it prefers the nodes on which its link has a carrier.", "false"),
-  "globally-unique": option("For a clone: the instances do different things.", "false"),
-  interleave: option("For a clone: an instance waits only for what it needs on its own node.", "false"),
+  "globally-unique": option("For a clone: the instances are distinct, not interchangeable.", "false"),
+  interleave: option("For a clone: an instance waits only for the instance of another clone on its own node.", "false"),
   "is-managed": option("The cluster starts and stops it (systole resource manage).", "true"),
   maintenance: option("Neither start, stop nor monitor it.", "false"),
   "master-max": aliasOf("promoted-max"),
@@ -143,7 +143,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "promoted-max": option("For a promotable clone: how many instances are promoted.", "1"),
   "promoted-node-max": option("For a promotable clone: how many may be promoted on one node.", "1"),
   provides: option(
-    "For a fence agent that cuts off storage: unfencing. A node is then let in before its services start.",
+    "For a fence agent that cuts off storage: unfencing. A node is then unfenced before its services start.",
   ),
   "remote-addr": option("With remote-node: the address or host name of the guest.", "the value of remote-node"),
   "remote-allow-migrate": option(
@@ -161,7 +161,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   ),
   "resource-stickiness": option("The score for staying on its current node.", "0"),
   stateless: option(
-    "It may run on several nodes at once without harm, so the unfenced mode takes it. Without this, its agent decides.",
+    "It may run on several nodes at once without harm, so the unfenced mode allows it. Without this, its agent decides.",
   ),
   "target-role": option(
     "The desired role: Started, Stopped, Unpromoted or Promoted (systole resource start, stop).",

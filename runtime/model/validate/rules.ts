@@ -41,7 +41,7 @@ function has(found: Found, ...names: readonly string[]): boolean {
 function checkPermission({ element, place }: Found, problems: Problems): void {
   const { xpath } = element.attributes;
   if (xpath === undefined || parseSelector(xpath) !== undefined) return;
-  const text = `${shownValue("xpath", xpath)} is not in the part of XPath that ACLs can use. "systole docs acls" describes it.`;
+  const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. "systole docs acls" describes it.`;
   problems.add("error", "invalid-value", place, text);
 }
 
@@ -100,7 +100,7 @@ function checkClone(found: Found, problems: Problems): void {
       "error",
       "repeated-element",
       found.place,
-      "A clone holds one primitive or one group, and here is one of each. Make two clones of them.",
+      "A clone holds one primitive or one group, but this one has both. Use two clones.",
     );
   }
 }

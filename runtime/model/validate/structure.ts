@@ -88,7 +88,7 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
   };
   if (survey.elements > CIB_LIMITS.elements) {
     return tooLarge(
-      `The configuration has more than ${CIB_LIMITS.elements} elements, which no cluster needs. Check what generated it.`,
+      `The configuration has more than ${CIB_LIMITS.elements} elements, which is the limit. Check what generated it.`,
     );
   }
   if (depth > CIB_LIMITS.depth) {
@@ -152,7 +152,7 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
         "error",
         "missing-attribute",
         place,
-        `The attribute "${name}" is missing. Give it: ${rule.required[name]?.wanted}.`,
+        `The attribute "${name}" is missing. Expected: ${rule.required[name]?.wanted}.`,
       );
     }
   }
@@ -251,7 +251,7 @@ function unknownChild(child: Element, parent: Element, rule: ElementRule, above:
   const why = MISPLACED[`${parent.name} ${child.name}`];
   const known = Object.keys(rule.children);
   const hint = problems.full ? "" : didYouMean(child.name, known);
-  const may = known.length === 0 ? "It holds nothing." : `It may hold: ${known.join(", ")}.`;
+  const may = known.length === 0 ? "It takes no child elements." : `It may hold: ${known.join(", ")}.`;
   const text = why ?? `<${parent.name}> cannot hold <${child.name.slice(0, 80)}>.${hint === "" ? ` ${may}` : hint}`;
   problems.add("error", why === undefined ? "unknown-element" : "misplaced-element", place, text);
 }

@@ -26,7 +26,7 @@ export const NAME: ValueKind = { wanted: "a text that is not empty", accepts: (v
 const NC_NAME = /^[\p{L}_][\p{L}\p{N}\p{M}._\-\u00b7]*$/u;
 
 export const ID: ValueKind = {
-  wanted: "an id, which begins with a letter or _ and goes on with letters, digits, dots, - and _",
+  wanted: "an id, which begins with a letter or _ and continues with letters, digits, dots, - and _",
   accepts: (value) => NC_NAME.test(value),
   defines: true,
 };
@@ -73,7 +73,7 @@ export const OPTION_SCORE: ValueKind = {
 };
 
 export const DURATION: ValueKind = {
-  wanted: 'a length of time, such as "20s", "500ms", "5min" or "PT1H"',
+  wanted: 'a duration, such as "20s", "500ms", "5min" or "PT1H"',
   accepts: (value) =>
     value.startsWith("P") ? parseIsoDuration(value) !== undefined : (parseMilliseconds(value) ?? -1) >= 0,
 };
@@ -85,7 +85,7 @@ export const INTERVAL: ValueKind = {
 };
 
 export const INSTANT: ValueKind = {
-  wanted: 'a date that exists, such as "2026-03-01" or "2026-03-01 08:00:00"',
+  wanted: 'a valid date, such as "2026-03-01" or "2026-03-01 08:00:00"',
   accepts: (value) => parseInstant(value) !== undefined,
 };
 
@@ -100,6 +100,6 @@ export const WEEKDAYS: ValueKind = {
 };
 
 export const DEVICE_LIST: ValueKind = {
-  wanted: "a list of fence devices' ids, with commas between and nothing else",
+  wanted: "a comma-separated list of fence device ids",
   accepts: (value) => /^[a-zA-Z0-9_.-]+(,[a-zA-Z0-9_.-]+)*$/.test(value),
 };

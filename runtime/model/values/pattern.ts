@@ -176,10 +176,10 @@ class Compiler {
 
   #escape(): (character: string) => boolean {
     const character = this.#next;
-    if (character === undefined) throw new PatternError('It ends with a "\\" that nothing follows.');
+    if (character === undefined) throw new PatternError('It ends with a trailing "\\".');
     this.#at += 1;
     if (/^[1-9]$/.test(character))
-      throw new PatternError(`"\\${character}" refers back to a group, which is not supported.`);
+      throw new PatternError(`"\\${character}" is a backreference, which is not supported.`);
     const set = Object.hasOwn(SETS, character) ? SETS[character] : undefined;
     if (set !== undefined) return set;
     if (/^[a-z0-9]$/i.test(character)) this.strayEscapes.push(`\\${character}`);
@@ -197,9 +197,7 @@ class Compiler {
     const [, least = "", comma = "", most = ""] = match ?? [];
     const count = { least: Number(least), ...(comma === "" || most !== "" ? { most: Number(most || least) } : {}) };
     if (match === null || text === "" || (count.most ?? count.least) < count.least) {
-      throw new PatternError(
-        `"{" begins a number of repetitions, such as {2} or {1,3}, and here is none. Write \\{ for the sign.`,
-      );
+      throw new PatternError(`"{" must begin a repetition count, such as {2} or {1,3}. Write \\{ for a literal brace.`);
     }
     this.#at = end + 1;
     return count;
@@ -220,7 +218,7 @@ class Compiler {
       if (this.#next === "-" && this.#characters[this.#at + 1] !== "]") {
         this.#at += 1;
         to = this.#elementOfBracket();
-        if (pointOf(to) < pointOf(from)) throw new PatternError(`The range ${from}-${to} is the wrong way round.`);
+        if (pointOf(to) < pointOf(from)) throw new PatternError(`The range ${from}-${to} is reversed.`);
       }
       accepted.push((character) => pointOf(character) >= pointOf(from) && pointOf(character) <= pointOf(to));
     }

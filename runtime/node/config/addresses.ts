@@ -20,7 +20,7 @@ function refused(text: string): SystoleError {
 export function refuseOtherBackend({ transport: { name } }: NodeConfig): void {
   if (name === "udp") return;
   const how = `Change it there, then in "nodes" of the configuration files, and restart the nodes one after the other`;
-  throw refused(`The nodes talk through ${name}, which has its own list of addresses. ${how}.`);
+  throw refused(`The cluster uses the transport ${name}, which has its own list of addresses. ${how}.`);
 }
 
 /** The addresses are spelled as the system reports a datagram's source, because that is how a sender is recognised. */

@@ -118,8 +118,8 @@ export function readConfigText(file: string): string {
   } catch (error) {
     const remedy =
       systemCode(error) === "ENOENT" || error instanceof TooLargeError
-        ? "Name the file that you mean."
-        : "Let the user that runs the node read it.";
+        ? "Check the path."
+        : "Make it readable for the user that runs the node.";
     throw new SystoleError(
       "config-unreadable",
       `The configuration ${file} cannot be read, so the node does not start (${errorText(error)}). ${remedy}`,
@@ -201,7 +201,7 @@ const LOSSY_OPTIONS: Readonly<Record<string, string>> = {
   autotiebreakernode:
     "the tie is always broken by the node with the lowest id: nodes that name different ones would both win it. Use autoTieBreaker alone, and give that node the lowest id",
   device:
-    'a quorum device is called an arbiter here, and works otherwise (a register that the nodes ask). Name one as "quorum.arbiter", with "plugin" and "parameters"',
+    'a quorum device is called an arbiter here, and works differently (a register that the nodes read and write). Name one as "quorum.arbiter", with "plugin" and "parameters"',
 };
 
 /** These get their own message, because whoever writes them relies on what they do elsewhere. */
@@ -232,7 +232,7 @@ function refuseUnknownKeys(schema: TSchema, value: unknown, where: string, file:
       const hint = didYouMean(key, known) || ` Known keys there: ${known.join(", ")}.`;
       throw new SystoleError(
         "config-unknown-key",
-        `The configuration ${file} has the key "${at}", which means nothing, so the node does not start.${hint}`,
+        `The configuration ${file} has the unknown key "${at}", so the node does not start.${hint}`,
       );
     }
   }
@@ -251,7 +251,7 @@ export function validateConfig<Schema extends TSchema>(schema: Schema, value: un
     .map((part) => (/^\d+$/.test(part) ? `[${part}]` : `.${part}`))
     .join("")
     .replace(/^\./, "");
-  throw invalid(file, where === "" ? "the whole" : `"${where}"`, first?.message ?? "is wrong");
+  throw invalid(file, where === "" ? "the top level" : `"${where}"`, first?.message ?? "is wrong");
 }
 
 function refuseContradictions(config: ConfigFile, file: string): void {
@@ -259,7 +259,7 @@ function refuseContradictions(config: ConfigFile, file: string): void {
     values.find((one, at) => values.indexOf(one) !== at);
   const { nodes, metrics } = config;
   if (metrics !== undefined && isIP(metrics.address) === 0)
-    throw invalid(file, `"metrics.address"`, `is "${metrics.address}", which is no IP address`);
+    throw invalid(file, `"metrics.address"`, `is "${metrics.address}", which is not an IP address`);
   const id = duplicate(nodes.map((node) => `${node.id}`));
   if (id !== undefined) throw invalid(file, `"nodes"`, `has the id ${id} twice`);
   const sameName = duplicate(nodes.map((node) => node.name));
@@ -268,7 +268,7 @@ function refuseContradictions(config: ConfigFile, file: string): void {
   for (const node of nodes) {
     for (const { address } of node.links) {
       if (config.transport === undefined && isIP(address) === 0)
-        throw invalid(file, `the address "${address}" of node ${node.name}`, "is no IP address");
+        throw invalid(file, `the address "${address}" of node ${node.name}`, "is not an IP address");
     }
     if (first !== undefined && node.links.length !== first.links.length) {
       const counts = `${node.name} has ${node.links.length} links and ${first.name} has ${first.links.length}`;
@@ -400,7 +400,7 @@ function arbiter(config: ConfigFile, file: string): { readonly arbiter?: Arbiter
   if (named === undefined) return {};
   const other = twoNode === true ? "twoNode" : autoTieBreaker === true ? "autoTieBreaker" : undefined;
   if (other !== undefined) {
-    const what = `goes together with no "quorum.${other}": the arbiter takes its place. Take ${other} out on all nodes and start them again one after the other, then name the arbiter`;
+    const what = `cannot be combined with "quorum.${other}": the arbiter replaces it. Remove ${other} on all nodes, restart them one at a time, then add the arbiter`;
     throw invalid(file, `"quorum.arbiter"`, what);
   }
   return { arbiter: { plugin: named.plugin, parameters: named.parameters ?? {} } };

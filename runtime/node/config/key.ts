@@ -55,7 +55,9 @@ export function writeKeyFile(path: string, key: Uint8Array): void {
     // A partial file would block the next attempt.
     if (existsSync(path)) rmSync(path);
     const remedy =
-      systemCode(error) === "ENOENT" ? "Create the directory first." : "Choose a place that this user may write to.";
+      systemCode(error) === "ENOENT"
+        ? "Create the directory first."
+        : "Choose a directory that this user may write to.";
     throw new SystoleError(
       "key-unwritable",
       `No key was made: ${path} cannot be written (${errorText(error)}). ${remedy}`,
@@ -86,7 +88,8 @@ function readPrivately(path: string, kind: KeyKind): string {
   try {
     file = openSync(path, "r");
   } catch (error) {
-    const remedy = systemCode(error) === "ENOENT" ? kind.remedy(path) : `Let the user that runs the node read it.`;
+    const remedy =
+      systemCode(error) === "ENOENT" ? kind.remedy(path) : `Make it readable for the user that runs the node.`;
     throw new SystoleError(
       "key-unreadable",
       `The ${kind.noun} ${path} cannot be read (${errorText(error)}). ${remedy}`,

@@ -160,7 +160,7 @@ export class NodeSettings {
     const { config, network } = this.#deps;
     if (step.step === "renew" && !step.insteadOf.includes(listFingerprint(listOf(this.#file)))) return undefined;
     if (!network.takesPeers) {
-      return `its nodes talk through ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
+      return `it uses the transport ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     }
     const present = readConfigText(config.file);
     // The file may have been edited since the start. This throws if it is invalid now.

@@ -30,7 +30,7 @@ export function parseRemoteConfig(text: string, file: string): RemoteConfig {
   const config = validateConfig(remoteConfigSchema, parseConfigJson(text, file), file);
   const listen = { port: DEFAULT_REMOTE_PORT, ...config.listen };
   if (listen.address !== undefined && isIP(listen.address) === 0)
-    throw invalid(file, `"listen.address"`, `is "${listen.address}", which is no IP address`);
+    throw invalid(file, `"listen.address"`, `is "${listen.address}", which is not an IP address`);
 
   return { ...machineSettings(config, file), node: config.node, listen };
 }

@@ -116,7 +116,7 @@ async function checkHostNames({ nodes }: CheckedNode): Promise<readonly Finding[
         ),
     );
     if (wrong === undefined) return [];
-    const text = `In /etc/hosts, the name ${node.name} leads to an address of ${wrong.name}.`;
+    const text = `In /etc/hosts, the name ${node.name} resolves to an address of ${wrong.name}.`;
     return [{ topic: "names", text, command: "vi /etc/hosts" }];
   });
 }

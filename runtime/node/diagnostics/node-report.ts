@@ -95,7 +95,7 @@ function redactedValue(value: unknown): unknown {
 async function logOf({ config, unit = ownUnit() }: NodeReportDeps): Promise<string> {
   if (config.log.file !== undefined) return tail(config.log.file);
   if (unit === undefined)
-    return 'The log goes to stderr, and nobody keeps it for this report. Set "log.file" in the configuration.\n';
+    return 'The log goes to stderr, so this report cannot include it. Set "log.file" in the configuration.\n';
   const args = ["--unit", unit, "--lines", `${JOURNAL_LINES}`, "--output", "short-iso", "--no-pager", "--quiet"];
   const run = (signal: AbortSignal) => runCommand("journalctl", args, {}, { signal, childEnvironment: {} });
   return (await withDeadline(JOURNAL_TIMEOUT_MS, run)).stdout;

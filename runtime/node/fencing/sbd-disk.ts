@@ -72,7 +72,7 @@ export class SbdDisk {
     this.#slots = header[9] ?? 0;
     const size = header.readUInt32BE(12);
     if (size < 512 || size > LARGEST_SECTOR)
-      throw new Error(`The shared disk ${this.#path} has sectors of ${size} bytes.`);
+      throw new Error(`The shared disk ${this.#path} has an unsupported sector size of ${size} bytes.`);
     this.#sector = this.#sector.subarray(0, size);
   }
 
@@ -186,7 +186,7 @@ export function sendReset(
   return withSlot(path, node, async (disk, slot) => {
     await disk.send(slot, SBD_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
     const isKept = (await disk.resetRequest(slot)) !== undefined;
-    return isKept ? undefined : `The shared disk ${path} has not kept the message to ${node}.`;
+    return isKept ? undefined : `The shared disk ${path} did not store the reset request for ${node}.`;
   });
 }
 

@@ -48,7 +48,7 @@ export class UnfencingDevices {
     const planned = metaEdits(cib(), id, [[PROVIDES, UNFENCING]]);
     // The device was deleted meanwhile.
     if ("refused" in planned || planned.edits.length === 0) return;
-    const why = `the fence agent ${type} switches no power, but cuts nodes off from their storage`;
+    const why = `the fence agent ${type} does storage fencing, not power fencing`;
     const outcome = await change({ id: randomUUID(), edits: planned.edits, who: "Systole", why });
     if (outcome.outcome !== "done") this.#known.delete(key);
   }

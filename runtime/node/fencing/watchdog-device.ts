@@ -130,7 +130,7 @@ function ioctl(descriptor: number, request: number, value: Int32Array, device: s
   const failure = controlDevice(descriptor, request, value);
   if (failure === 0) return;
   const why = nativeProblem() ?? getSystemErrorName(-failure);
-  throw new SystoleError("watchdog", `${device} does not answer like a watchdog (${why}).`);
+  throw new SystoleError("watchdog", `${device} is not a watchdog device (${why}).`);
 }
 
 function problemOf(device: string, error: unknown): string {

@@ -38,7 +38,7 @@ export class Inbox {
     const count = (this.#dropped.get(from) ?? 0) + 1;
     this.#dropped.set(from, count);
     if (!Number.isInteger(Math.log10(count))) return;
-    const text = `A message of ${events.nameOf(from)} was dropped: ${rejection.text}; ${count} such so far. It runs a release that is too different, or has a bug.`;
+    const text = `A message of ${events.nameOf(from)} was dropped: ${rejection.text}; ${count} dropped so far. That node runs an incompatible release, or has a bug.`;
     events.note(`message-${rejection.code}`, text, from);
   }
 }

@@ -108,21 +108,21 @@ export class PeerCounters {
   #formatDrop(cause: DropCause, where: string, head: Uint8Array): string {
     switch (cause) {
       case "wrong-key":
-        return `The node at ${where} uses another cluster key, so it stays out of this cluster. Copy the key file of this cluster to it and restart it.`;
+        return `The node at ${where} uses another cluster key, so it cannot join. Copy the key file of this cluster to it and restart it.`;
       case "foreign-cluster":
-        return `The node at ${where} belongs to another cluster than "${this.#cluster}", so it stays out. Give one of the two clusters other ports, or both nodes the same cluster name.`;
+        return `The node at ${where} belongs to another cluster than "${this.#cluster}", so it cannot join. Give one of the two clusters other ports, or both nodes the same cluster name.`;
       case "too-new":
-        return `The node at ${where} speaks wire version ${head[1]}, and this release knows ${WIRE_VERSION} at most, so it stays out. Upgrade this node, or start the release of this one there.`;
+        return `The node at ${where} uses wire version ${head[1]}, and this release supports ${WIRE_VERSION} at most, so it cannot join. Upgrade this node, or run this node's release there.`;
       case "too-old":
-        return `The node at ${where} speaks wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer knows, so it stays out. Upgrade it.`;
+        return `The node at ${where} uses wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer supports, so it cannot join. Upgrade it.`;
       case "node-too-old":
-        return `The node at ${where} runs an older release, and this cluster uses remote nodes or ACLs, so it stays out. Upgrade it.`;
+        return `The node at ${where} runs an older release, and this cluster uses remote nodes or ACLs, so it cannot join. Upgrade it.`;
       case "not-systole":
-        return `What sends from ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
+        return `The sender at ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
       case "unknown-node":
         return `The node at ${where} has an id that is not in this node's configuration. Make "nodes" the same in the configuration of every node.`;
       case "misnumbered":
-        return `The node at ${where} has the id of another node in its own configuration, so it stays out. Make "nodes" the same in the configuration of every node.`;
+        return `The node at ${where} has the id of another node in its own configuration, so it cannot join. Make "nodes" the same in the configuration of every node.`;
       case "misdirected":
         return `The node at ${where} mistakes this node for another one. Make "nodes" the same in the configuration of every node.`;
       case "old-life":
@@ -130,7 +130,7 @@ export class PeerCounters {
       case "replayed":
         return `A datagram came from ${where} twice, or far too late. Networks do this sometimes. If it happens often, somebody may replay recorded traffic.`;
       default:
-        return `The node at ${where} sent something that cannot be used (${cause}) although it was encrypted with this cluster's key: a bug, or a release that is too different.`;
+        return `The node at ${where} sent an invalid datagram (${cause}) with this cluster's key. It runs an incompatible release, or has a bug.`;
     }
   }
 }

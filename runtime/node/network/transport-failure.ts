@@ -31,7 +31,7 @@ export function transportFailure(
         stack === undefined ? "" : ` A machine belongs to one cluster manager; two could disagree about who is alive.`;
       return {
         code: stack === undefined ? "port-used" : "other-cluster",
-        message: `${message} It is ${who} that has it.${rule}`,
+        message: `${message} It is used by ${who}.${rule}`,
       };
     }
     case "EACCES":

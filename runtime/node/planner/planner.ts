@@ -142,7 +142,7 @@ export class Planner {
       this.#isBroken = false;
     }, RESTART_DELAY_MS).unref();
     this.#warn(
-      `The planner thread has failed (${errorText(error)}). For ${RESTART_DELAY_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      `The planner thread has failed (${errorText(error)}). For ${RESTART_DELAY_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this recurs.`,
       error,
     );
   }

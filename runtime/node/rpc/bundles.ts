@@ -26,7 +26,7 @@ export function serveBundles(
     try {
       return given({ bytes: read(sha512) });
     } catch (error) {
-      logError(`Another node asked for a plugin's bytes, and they cannot be read: ${errorText(error)}`);
+      logError(`Another node requested a plugin's bundle, which cannot be read: ${errorText(error)}`);
       return {};
     }
   });

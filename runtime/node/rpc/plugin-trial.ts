@@ -43,7 +43,7 @@ export function collectTrials(rpc: PeerRpc, trial: TrialRequest, except: readonl
     const result = await rpc.call(id, "proof", trial, trial.shadowMs);
     if (result !== undefined) return { id, state: result.good ? "proven" : "refused", text: result.text };
     const seconds = Math.round((trial.shadowMs + RPC_METHODS.proof.timeoutMs) / 1_000);
-    const text = `it did not say within ${seconds} s whether it can run the new version; it is busy, away, or runs an older release.`;
+    const text = `it did not report within ${seconds} s whether it can run the new version; it is busy, offline, or runs an older release.`;
     return { id, state: "silent", text };
   };
   return Promise.all(rpc.peers.filter((id) => !except.includes(id)).map(call));

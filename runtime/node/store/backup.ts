@@ -72,7 +72,7 @@ export async function writeBackup(file: string, backup: Backup, overwrite: boole
     writeFileAtomic(file, `${head}\n${body}\n`, { mode: ONLY_OWNER, durable: true, concurrent: true });
   } catch (error) {
     if (error instanceof SystoleError) throw error;
-    const text = `No backup was made: ${file} cannot be written (${systemCode(error) || errorText(error)}). Name a place with room that this user may write to.`;
+    const text = `No backup was made: ${file} cannot be written (${systemCode(error) || errorText(error)}). Choose a writable directory with enough free space.`;
     throw new SystoleError("backup-unwritable", text);
   }
 }
@@ -111,7 +111,7 @@ function readText(file: string): string {
   try {
     return readFileBounded(file, MAX_BACKUP_BYTES).toString();
   } catch (error) {
-    const text = `${file} cannot be read (${errorText(error)}), so nothing was restored. Name the backup that you mean.`;
+    const text = `${file} cannot be read (${errorText(error)}), so nothing was restored. Check the path.`;
     throw new SystoleError("backup-unreadable", text);
   }
 }
@@ -174,7 +174,7 @@ async function makeRoom(
   if (!overwrite) {
     const { epoch, admin_epoch: adminEpoch } = log.document.attributes;
     const has = damage === undefined ? `has configuration ${adminEpoch}.${epoch}` : `is damaged (${damage})`;
-    const text = `The store in ${directory} ${has}, so nothing was restored. Name a node with an empty one, or use --overwrite: it is moved aside then.`;
+    const text = `The store in ${directory} ${has}, so nothing was restored. Name a node with an empty one, or use --overwrite: the present store is then moved aside.`;
     throw new SystoleError("store-not-empty", text);
   }
   const aside = `${directory}-before-restore-${epochMs()}`;

@@ -101,7 +101,7 @@ export function diskError(path: string, error: unknown): SystoleError {
     return new SystoleError("disk-read-only", text, cause);
   }
   if (code === "EACCES" || code === "EPERM") {
-    const text = `${path} may not be written by the user that runs this node. Give the directory to that user, or name another stateDirectory.`;
+    const text = `${path} may not be written by the user that runs this node. Make that user the owner of the directory, or name another stateDirectory.`;
     return new SystoleError("directory-permission", text, cause);
   }
   if (code === "ENOTDIR" || code === "EEXIST") {

@@ -144,7 +144,7 @@ async function replay(
   }
   for (const { payload } of batches) {
     const records = decodeRecords(payload);
-    const problem = records === undefined ? "a record has another form" : replayRecords(log, records);
+    const problem = records === undefined ? "a record is malformed" : replayRecords(log, records);
     if (problem !== undefined) return damagedStore(generation, `${name} cannot be replayed: ${problem}`);
   }
   const sum = frames[frames.length - 1]?.sum ?? FIRST_SUM;

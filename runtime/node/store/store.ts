@@ -124,8 +124,8 @@ class DirectoryStore implements Store {
       this.#generation = recovered.generation + 1;
       await this.#beginLog("damaged");
       const aside = await this.#setAside(recovered.generation);
-      const kept = aside === "" ? "Nothing of it is left to be set aside" : `It was set aside as ${aside}`;
-      const text = `The store in ${this.#directory} is damaged: ${recovered.damage}. ${kept}; this node counts no vote until it has caught up from the others.`;
+      const kept = aside === "" ? "No files were left to set aside" : `It was set aside as ${aside}`;
+      const text = `The store in ${this.#directory} is damaged: ${recovered.damage}. ${kept}; this node cannot vote until it has resynchronized from the others.`;
       notes.push({ code: "store-damaged", text });
     } else if (recovered.tail === undefined) {
       await this.#beginLog("empty");

@@ -128,7 +128,7 @@ async function marked(name: string, value: string): Promise<ProcessFacts[]> {
 export async function findProcesses(query: ProcessQuery): Promise<ProcessIdentity[]> {
   if ("identities" in query) return query.identities.filter(isAlive);
   const boot = bootId();
-  if (boot === undefined) throw new Error("Processes can be seen on Linux only: there is no /proc here.");
+  if (boot === undefined) throw new Error("Processes can be listed only on Linux: there is no /proc here.");
   const split = query.marker.indexOf("=");
   const found = await marked(query.marker.slice(0, split), query.marker.slice(split + 1));
   return found.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: boot })).sort((a, b) => a.pid - b.pid);

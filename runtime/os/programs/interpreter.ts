@@ -49,7 +49,7 @@ async function problemOf(script: string, search: ProgramSearch, depth: number): 
   const argument = rest.trim();
   const isThroughEnv = basename(named) === "env" && PLAIN_NAME.test(argument);
   if (carriageReturn && (argument === "" || isThroughEnv || SHELL.test(basename(named))))
-    return `The script ${script} has Windows line ends (CRLF), so its interpreter cannot run it. Convert it: sed -i 's/\\r$//' ${script}`;
+    return `The script ${script} has Windows line endings (CRLF), so its interpreter cannot run it. Convert it: sed -i 's/\\r$//' ${script}`;
 
   const program = isThroughEnv ? argument : resolve(search.directory, named);
   const interpreter = await findProgram({ ...search, program });

@@ -182,5 +182,5 @@ export async function runCommand(
 function failure(program: string, result: RunResult, ended: string | undefined): string {
   const how = ended === undefined ? `exit code ${result.code}` : `signal ${ended}`;
   const output = oneLine(result.stderr.trim() || result.stdout.trim(), 300);
-  return `${program} failed with ${how}${output === "" ? " and said nothing" : `: ${output}`}`;
+  return `${program} failed with ${how}${output === "" ? " and no output" : `: ${output}`}`;
 }

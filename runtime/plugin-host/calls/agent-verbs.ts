@@ -75,7 +75,7 @@ function redactedFailover(agent: CallableAgent, failover: FailoverReport): Failo
 
 function invalidResult(agent: CallableAgent, verb: string, response: unknown, wanted: string): AgentOutcome {
   const output = redactedLine(agent, JSON.stringify(response) ?? String(response), 80);
-  const reason = `The ${verb} of agent ${agent.manifest.name} answered ${output}, which is not ${wanted}; this is a bug of the agent.`;
+  const reason = `The ${verb} of agent ${agent.manifest.name} returned ${output}, which is not ${wanted}; this is a bug of the agent.`;
   return { outcome: "unknown", reason };
 }
 

@@ -79,6 +79,6 @@ function invalidResult(verb: string, response: unknown): ArbiterOutcome {
   const output = oneLine(JSON.stringify(response) ?? "nothing", 80);
   return {
     outcome: "error",
-    reason: `The arbiter's plugin answered ${output} to ${verb}; this is a bug of the plugin.`,
+    reason: `The arbiter's plugin returned ${output} from ${verb}; this is a bug of the plugin.`,
   };
 }

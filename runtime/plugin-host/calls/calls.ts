@@ -214,7 +214,7 @@ export function createCalls(onHang: HangListener): Calls {
         overdue: answered,
       })),
     async close(graceMs) {
-      for (const call of calls) call.abort("this node is closing");
+      for (const call of calls) call.abort("this node is shutting down");
       await poll(() => calls.size === 0, { intervalMs: CLOSE_POLL_MS, timeoutMs: graceMs });
       for (const call of calls) call.forget();
     },

@@ -65,7 +65,7 @@ async function performDeviceCall(
   if (!device.type.startsWith(PREFIX)) {
     return {
       outcome: "error",
-      reason: `${device.id}: this release runs fence devices of type ${PREFIX}NAME and fence_NAME only, not ${device.type}. \`systole plugin list\` shows what there is.`,
+      reason: `${device.id}: this release runs fence devices of type ${PREFIX}NAME and fence_NAME only, not ${device.type}. \`systole plugin list\` shows the available devices.`,
     };
   }
   let instance: Instance | undefined;

@@ -32,7 +32,7 @@ function parseTargets(output: unknown, redact: (text: string) => string): FenceT
 export function standaloneDevice(running: RunningPlugin, deps: InstanceDeps, calls: Calls): StandaloneDevice {
   return {
     async call(call, signal) {
-      const abort = (): void => calls.abort("fence-device", call.id, "The time for the switch is over.");
+      const abort = (): void => calls.abort("fence-device", call.id, "The power action timed out.");
       signal?.addEventListener("abort", abort);
       const outcome = await calls.make("fence-device", call, planDeviceCall(call, { load: async () => running }, deps));
       signal?.removeEventListener("abort", abort);

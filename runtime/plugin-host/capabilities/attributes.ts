@@ -50,7 +50,7 @@ export function grantedAttributes(
       if (value.length > ATTRIBUTE_VALUE_LIMIT)
         throw new AgentError("generic", `The value of ${name} has more than ${ATTRIBUTE_VALUE_LIMIT} characters.`);
       if (plainText(value) !== value)
-        throw new AgentError("generic", `The value of ${name} has characters in it that are not text.`);
+        throw new AgentError("generic", `The value of ${name} contains non-printable characters.`);
       notify(checked(name), value, dampeningMs);
     }),
     remove: guard(async (name) => notify(checked(name), null)),

@@ -61,7 +61,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
   const open = (): WriteStream => {
     const opened = createWriteStream(file, { flags: "a", mode: 0o600 });
     opened.on("error", (error) =>
-      warn(`The audit cannot be written to ${file} (${errorText(error)}): check path and disk.`),
+      warn(`The audit log cannot be written to ${file} (${errorText(error)}): check path and disk.`),
     );
     return opened;
   };
@@ -78,7 +78,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
       const broken = stream.errored !== null;
       if (broken || stream.writableLength > MAXIMUM_BACKLOG_BYTES) {
         dropped += 1;
-        if (dropped === 1 && !broken) warn(`The disk is slower than the audit: lines of ${file} are left out.`);
+        if (dropped === 1 && !broken) warn(`The disk is too slow for the audit log: lines of ${file} are dropped.`);
         return;
       }
       stream.write(`${JSON.stringify(line)}\n`);

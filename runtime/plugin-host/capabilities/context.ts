@@ -269,7 +269,7 @@ function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard):
     bootId: guard(async () => {
       const boot = bootId();
       if (boot === undefined)
-        throw new AgentError("unimplemented", "Processes can be seen on Linux only: there is no /proc here.");
+        throw new AgentError("unimplemented", "Processes can be listed only on Linux: there is no /proc here.");
       return boot;
     }),
     find: guard(async (query) => {

@@ -86,7 +86,7 @@ export async function openOutput(path: string, separator?: string): Promise<Outp
     file = await openFile(path, APPENDING | constants.O_NOFOLLOW | constants.O_WRONLY | constants.O_CREAT);
     const { type, nlink, size, identity } = ownFacts(file.path) ?? (await fileCall("stat", file.path));
     if (type !== "file" && type !== "character-device") throw new Error("it is neither a file nor a device");
-    if (type === "file" && nlink > 1) throw new Error("it has another name elsewhere, a hard link");
+    if (type === "file" && nlink > 1) throw new Error("it has more than one hard link");
 
     return { file, identity, start: size === 0 ? 0 : await separate(file, size, separator) };
   } catch (error) {

@@ -352,10 +352,7 @@ const SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2",
 function readSignal(name: string): NodeJS.Signals {
   const found = SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
   if (found === undefined)
-    throw new AgentError(
-      "not-configured",
-      `${name} is not a signal to stop a program with; take one of ${SIGNALS.join(", ")}.`,
-    );
+    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${SIGNALS.join(", ")}.`);
   return found;
 }
 

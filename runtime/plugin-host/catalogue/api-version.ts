@@ -12,10 +12,10 @@ export function isRunnableApi(api: unknown, apis: readonly number[] = API_VERSIO
 
 /** The message for an unsupported version. `shown` begins it. */
 export function apiProblem(shown: string, api: unknown, apis: readonly number[] = API_VERSIONS): string {
-  const here = `this Systole speaks ${apis.join(" and ")}`;
+  const here = `this release supports ${apis.join(" and ")}`;
   if (typeof api !== "number" || !Number.isInteger(api) || api < 0) {
-    return `${shown} says ${oneLine(JSON.stringify(api) ?? "nothing", 80)} for its plugin API, which is not a version; ${here}.`;
+    return `${shown} declares ${oneLine(JSON.stringify(api) ?? "nothing", 80)} for its plugin API, which is not a version; ${here}.`;
   }
   const age = api < Math.max(...apis) ? "too old" : "newer than this release";
-  return `${shown} speaks plugin API ${api}, which is ${age}; ${here}.`;
+  return `${shown} uses plugin API ${api}, which is ${age}; ${here}.`;
 }

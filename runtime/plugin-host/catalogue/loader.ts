@@ -123,7 +123,7 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
     if (manifest.kind !== kind || manifest.name !== name) {
       throw new PluginError(
         "plugin-manifest",
-        `${shown} defines the ${manifest.kind} ${manifest.name}; its path says otherwise.`,
+        `${shown} defines the ${manifest.kind} ${manifest.name}, which does not match its path.`,
       );
     }
     return { ...found, trust: trustOf(kind, trust), source, manifest };

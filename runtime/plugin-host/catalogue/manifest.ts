@@ -81,7 +81,7 @@ function timeoutProblem(timeouts: unknown): string | undefined {
   if (!isRecord(timeouts)) return "timeouts must be an object";
   for (const [verb, timeout] of Object.entries(timeouts)) {
     if (typeof timeout !== "string" || readDuration(timeout) === undefined)
-      return `timeouts.${verb} must be a length of time such as "20s"`;
+      return `timeouts.${verb} must be a duration such as "20s"`;
   }
   return undefined;
 }
@@ -94,7 +94,7 @@ export function strayTimeout({ kind, name, timeouts }: Manifest): string | undef
   const stray = Object.keys(timeouts).find((one) => !known.includes(one));
   if (stray === undefined) return undefined;
   const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
-  return `The ${kind} ${name} has no function "${stray}" that timeouts could be about.${hint}`;
+  return `The ${kind} ${name} has a timeout for "${stray}", but no such function.${hint}`;
 }
 
 /** With repetitions, which `renamesOf` would hide. */
@@ -109,7 +109,7 @@ function parameterProblem(parameters: TObject): string | undefined {
   if (doubled !== undefined) return `${doubled} is a former name of one parameter, and also a name of another`;
 
   const reserved = names.find((name) => name.startsWith("pcmk_") || name.startsWith("CRM_meta_"));
-  if (reserved !== undefined) return `parameters.${reserved} has a name that belongs to the cluster`;
+  if (reserved !== undefined) return `parameters.${reserved} has a name that is reserved for the cluster`;
   for (const [name, property] of Object.entries(parameters.properties)) {
     const preset: unknown = Object.entries(property).find(([key]) => key === "default")?.[1];
     if (preset === undefined) continue;
@@ -135,7 +135,7 @@ function memoryProblem(limitMiB: unknown): string | undefined {
 }
 
 function providesProblem(provides: unknown): string | undefined {
-  if (!isRecord(provides)) return "provides must say maxBytes, ordered and views";
+  if (!isRecord(provides)) return "provides must declare maxBytes, ordered and views";
   const { maxBytes, ordered, views } = provides;
   if (typeof maxBytes !== "number" || !Number.isInteger(maxBytes) || maxBytes < 512)
     return "provides.maxBytes must be a whole number of at least 512";
@@ -203,7 +203,7 @@ function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): D
   const durationMs = (name: string): number => {
     const written = spec[name] ?? "0";
     const ms = typeof written === "string" ? readDuration(written) : undefined;
-    if (ms === undefined) throw new Error(`${name} must be a length of time such as "2s"`);
+    if (ms === undefined) throw new Error(`${name} must be a duration such as "2s"`);
     return ms;
   };
   const bmcParameter = Object.keys(parameters.properties).find((name) => name === spec["bmcParameter"]);
@@ -213,7 +213,7 @@ function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): D
 
 /** Validates the summary of a module's default export. `file` begins each message. Throws PluginError `plugin-kind`, `plugin-api` or `plugin-manifest`. */
 export function checkManifest(summary: Summary, file: string, apis: readonly number[] = API_VERSIONS): Manifest {
-  if (!summary.branded) throw new PluginError("plugin-kind", `${file} exports no plugin by default.`);
+  if (!summary.branded) throw new PluginError("plugin-kind", `${file} has no plugin as its default export.`);
   const { kind, api, spec } = summary;
   if (!isPluginKind(kind)) {
     throw new PluginError(

@@ -66,7 +66,7 @@ export async function checkParameters(
   }
   const missing = missingOf(given);
   if (missing.length === 0) return;
-  const text = `${reference} needs ${missing.join(" and ")}, and nothing gives ${missing.length === 1 ? "it" : "them"}.`;
+  const text = `${reference} needs ${missing.join(" and ")}, which ${missing.length === 1 ? "is" : "are"} not set.`;
   problems.add(severity, "missing-parameter", place, text);
 }
 

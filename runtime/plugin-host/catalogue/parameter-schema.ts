@@ -100,7 +100,7 @@ function property(schema: unknown, where: string, depth: number): Type.TSchema {
     case "object":
       return objectSchema(schema, where, depth);
     default:
-      throw new SchemaProblem(`${where} has no type that parameters can have`);
+      throw new SchemaProblem(`${where} has a type that is not supported for parameters`);
   }
 }
 

@@ -123,12 +123,12 @@ function expectation(schema: TSchema, value: unknown, fallback: string): string 
   if (reading === "duration") {
     // A number was parsed, but is out of range.
     const bound = typeof value === "number" ? ` (${fallback})` : "";
-    return `must be a length of time such as 500ms, 20s or 5min${bound}`;
+    return `must be a duration such as 500ms, 20s or 5min${bound}`;
   }
   if (reading === "words") {
     const each = text(member(Object(member(schema, "items")), "title"));
     const isSplit = Array.isArray(value) && each !== "";
-    return `must be words separated by blanks, ${isSplit ? `each ${each}` : "with every quote closed"}`;
+    return `must be words separated by spaces, ${isSplit ? `each ${each}` : "with every quote closed"}`;
   }
   const title = text(member(schema, "title"));
   if (title !== "") return `must be ${title}`;

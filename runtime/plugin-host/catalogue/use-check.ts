@@ -223,7 +223,7 @@ async function checkInstalled(
 }
 
 function foreignText(agent: string, hint: string | undefined): string {
-  const next = hint ?? replacementOf(agent) ?? '"systole plugin list" shows what there is.';
+  const next = hint ?? replacementOf(agent) ?? '"systole plugin list" shows the available plugins.';
   const kind = agent.startsWith("stonith:") ? "fence device" : "agent";
   return `The ${kind} ${agent} cannot run here: there is no plugin for it. ${next}`;
 }

@@ -34,7 +34,8 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
   const classes = new Map<string, AgentClass>(Object.entries({ ocf, ...systemServices(SYSTEM_PATHS, shared) }));
   const silent = { stdout: "", stderr: "" };
   const kind = classes.get(written.resource.class);
-  if (kind === undefined) return { code: NOT_INSTALLED, reason: "Nothing here runs this class of agents", ...silent };
+  if (kind === undefined)
+    return { code: NOT_INSTALLED, reason: "This class of agents is not supported here", ...silent };
   return withDeadline(written.timeoutMs, async (signal) => {
     const run = (path: string, args: readonly string[], env = {}) =>
       runCommand(
@@ -49,7 +50,7 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
       if ("code" in command) return { ...command, ...silent };
       const args = options.action === undefined ? command.args : [options.action];
       const result = command.result ?? (await run(command.path, args, command.environment));
-      const ended = { code: GENERIC, reason: signal.aborted ? "Timed out" : "Ended by a signal" };
+      const ended = { code: GENERIC, reason: signal.aborted ? "Timed out" : "Killed by a signal" };
       return { ...result, ...(result.code < 0 ? ended : kind.interpret(result, call)) };
     } catch (error) {
       if (signal.aborted) return { code: GENERIC, reason: "Timed out", ...silent };

@@ -84,7 +84,7 @@ export class FenceAgents {
     const own = this.#ownPlug(device);
     if (own === target || (own !== undefined && (await runForPlug(own)).code === 0))
       return { outcome: "power", power: "off" };
-    const reason = `${device.id} says that ${target} is cut off from its storage, but not that ${this.#nodeName}, which asks, is let in. So this proves nothing: perhaps the storage has forgotten who may use it.`;
+    const reason = `${device.id} reports ${target} as fenced from its storage, but does not report the calling node ${this.#nodeName} as unfenced. The fence is not confirmed: the storage may have lost its registrations.`;
     return { outcome: "error", reason };
   }
 
@@ -107,7 +107,7 @@ export class FenceAgents {
 /** The fencer must know, because it treats a node that lost only its storage differently from one without power. */
 function requireUnfencing({ id, type, parameters }: DeviceCall["device"]): void {
   if (parameters[PROVIDES] === UNFENCING) return;
-  const reason = `${id}: ${type} switches no power. It cuts nodes off from their storage, and the configuration must say so: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
+  const reason = `${id}: ${type} does storage fencing, not power fencing, so it must provide unfencing: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
   throw new AgentError("not-configured", reason);
 }
 

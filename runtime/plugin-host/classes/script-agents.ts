@@ -124,7 +124,7 @@ export class ScriptAgents implements ScriptRunner {
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);
       const quote = quotedOutput(redact(result.stderr.slice(-KEPT_ERROR_BYTES), hidden));
-      const reason = plainText(`${path} was ended by ${result.signal ?? "a signal"} at "${verb}"${quote}.`);
+      const reason = plainText(`${path} was killed by ${result.signal ?? "a signal"} at "${verb}"${quote}.`);
       return { outcome: "unknown", reason, ...given({ notes }) };
     }
 

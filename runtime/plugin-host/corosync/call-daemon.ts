@@ -38,10 +38,7 @@ function refusal(name: string, result: number): AgentError {
     );
   }
   if (result === RESULT.exist)
-    return new AgentError(
-      "generic",
-      "The group of corosync is used by another program: this very process is in it already.",
-    );
+    return new AgentError("generic", "The Corosync group is in use: this process has already joined it.");
   return new AgentError(
     "generic",
     `Corosync does not answer on this machine (${name}: error ${result}). Restart it: systemctl restart corosync`,

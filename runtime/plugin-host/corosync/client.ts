@@ -74,7 +74,7 @@ function refuseSecond(group: string, self: CorosyncProcess, first: CorosyncEvent
   if (other)
     throw new AgentError(
       "generic",
-      `The group "${group}" of corosync is used by another program on this machine: process ${other.pid}. Stop it.`,
+      `The Corosync group "${group}" is used by another program on this machine: process ${other.pid}. Stop it.`,
     );
 }
 

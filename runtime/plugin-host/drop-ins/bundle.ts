@@ -77,7 +77,7 @@ async function digestOfFiles(top: string, signal: AbortSignal): Promise<string> 
     signal.throwIfAborted();
     const facts = await stat(path);
     const problem = ownershipProblem(path, facts);
-    if (problem !== undefined) throw new DropInRefusal(`Others could change it: ${problem}.`, path !== top);
+    if (problem !== undefined) throw new DropInRefusal(`Other users can modify it: ${problem}.`, path !== top);
     if (facts.isDirectory()) {
       const inner = await readdir(path, { withFileTypes: true });
       const taken = inner.filter((one) =>

@@ -133,7 +133,7 @@ async function survey(source: PackageSource, options: BundleOptions): Promise<Ne
   });
   const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
   if (open) {
-    const text = `${open.file}:${open.line} loads a module by a name that is not fixed. Import it by its name.`;
+    const text = `${open.file}:${open.line} loads a module by a computed name. Use a static import.`;
     throw new PluginError("plugin-closed", `Plugin ${source.shown} is refused: ${text}`);
   }
   const code = outputFiles?.[0]?.text ?? "";

@@ -31,7 +31,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   try {
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw new PluginError("plugin-syntax", `${shown} is not text in UTF-8.`);
+    throw new PluginError("plugin-syntax", `${shown} is not UTF-8 text.`);
   }
   const problem = moduleProblem(text, shown);
   if (problem !== undefined) throw new PluginError("plugin-closed", `${shown} is refused: it ${problem}.`);
@@ -48,7 +48,7 @@ export function moduleProblem(text: string, shown: string): string | undefined {
   }
   const comment = parsed.comments.find((one) => LOADING_COMMENT.test(one));
   if (comment !== undefined) {
-    return `has the comment ${JSON.stringify(oneLine(comment, 60))}, by which something can be loaded`;
+    return `has the comment ${JSON.stringify(oneLine(comment, 60))}, which can load a file`;
   }
   return new Search(text).problemIn(parsed.program);
 }
@@ -99,11 +99,11 @@ class Search {
       case "ExportNamedDeclaration":
         return sourceProblem(node);
       case "ImportExpression":
-        return "loads something by import()";
+        return "uses a dynamic import()";
       case "MetaProperty":
         return isTree(node["meta"]) && node["meta"]["name"] === "import" ? "uses import.meta" : undefined;
       case "Identifier":
-        return node["name"] === "require" && this.#ownRequire === 0 ? "loads something by require" : undefined;
+        return node["name"] === "require" && this.#ownRequire === 0 ? "uses require" : undefined;
       default:
         return undefined;
     }

@@ -47,7 +47,7 @@ export function readOwnFile(
   if (!facts.isFile() || facts.size > MAX_INPUT_BYTES) {
     const what = facts.isFile()
       ? `${facts.size} bytes; ${MAX_INPUT_BYTES} are allowed`
-      : "no end: it is not a regular file";
+      : "an unsupported type: it is not a regular file";
     return refuse(`${inside} has ${what}.`);
   }
   const contents = readFileSync(real);

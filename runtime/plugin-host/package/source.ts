@@ -139,7 +139,7 @@ async function unpacked(tarball: string, spec: string, scratch: string): Promise
 
 function directorySource(path: string, spec: string, dispose: () => void): PackageSource {
   if (!existsSync(path) || !statSync(path).isDirectory()) {
-    throw new PluginError("plugin-package", `Plugin ${spec} is refused: there is nothing in it.`);
+    throw new PluginError("plugin-package", `Plugin ${spec} is refused: it is empty.`);
   }
   const directory = realpathSync(path);
   const settings = packageSettings(directory, spec);

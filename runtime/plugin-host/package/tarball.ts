@@ -82,10 +82,9 @@ function checkedEntry({ name: path, type }: TarHeader, body: Uint8Array, file: s
   if (parts.includes("..")) throw refusal(file, `the entry ${shown} leads out of its directory`);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is looked for.
   if (/[\\\x00-\x1f\x7f]/.test(path) || path.length > TARBALL_LIMITS.pathCharacters) {
-    throw refusal(file, `the entry ${shown.slice(0, 80)} has a name that no package needs`);
+    throw refusal(file, `the entry ${shown.slice(0, 80)} has an invalid name`);
   }
-  if (type === "link" || type === "symlink")
-    throw refusal(file, `the entry ${shown} is a link, and links can lead anywhere`);
+  if (type === "link" || type === "symlink") throw refusal(file, `the entry ${shown} is a link, which is not allowed`);
   if (type === "directory") return { path: parts.join("/"), bytes: undefined };
   if (type !== "file") throw refusal(file, `the entry ${shown} is neither a file nor a directory`);
   if (parts.length === 0) throw refusal(file, "an entry has no name");

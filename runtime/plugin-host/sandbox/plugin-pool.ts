@@ -251,7 +251,8 @@ export function openPluginPool(options: PluginPoolOptions): PluginPool {
 
   const loadFound = async (kind: SandboxedKind, name: string, key: string): Promise<RunningPlugin> => {
     const { source } = await loader.find(kind, name);
-    if (closed) throw new PluginError("plugin-not-found", `${key} is not started any more: this node is closing.`);
+    if (closed)
+      throw new PluginError("plugin-not-found", `${key} is not started any more: this node is shutting down.`);
     return await running.ensure(key, () => start(source));
   };
 

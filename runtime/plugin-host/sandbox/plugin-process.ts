@@ -26,7 +26,7 @@ import { watchGuest } from "./watch-guest.ts";
 import type { LoadResponse } from "./wire.ts";
 
 /** Shared, because creating an error captures a stack trace and every attempt ends. */
-const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
+const ATTEMPT_ENDED = new Error("The call has ended, or its process has exited.");
 
 /** Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not begun. */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
@@ -225,7 +225,7 @@ export class PluginProcess {
   }
 
   #gone(why: string, attempts: number): GuestGone {
-    const often = attempts === 1 ? "" : `, as ${attempts - 1} before it that were given the same call`;
+    const often = attempts === 1 ? "" : ` (attempt ${attempts} of this call)`;
     return new GuestGone(`The process of ${this.#shown} ${why}${often}.`);
   }
 
@@ -257,7 +257,7 @@ export class PluginProcess {
     signal.throwIfAborted();
     const gone = (): GuestGone =>
       new GuestGone(
-        `The process of ${this.#shown} ${this.#closed ? "is being ended" : `is not there: the last one ${this.#lastEnd}`}.`,
+        `The process of ${this.#shown} ${this.#closed ? "is being ended" : `is not running: the last one ${this.#lastEnd}`}.`,
       );
     let onAbort = (): void => undefined;
     const aborted = new Promise<never>((_, reject) => {
@@ -345,11 +345,14 @@ export class PluginProcess {
     const loaded = readLoadResponse(response);
     const digest = createHash("sha512").update(this.#source).digest("hex");
     if (loaded?.digest !== digest)
-      throw new PluginError("plugin-import", `${this.#shown}: its process has loaded other bytes than it was given.`);
+      throw new PluginError(
+        "plugin-import",
+        `${this.#shown}: its process has loaded a different bundle than it was given.`,
+      );
     const manifest = checkManifest(loaded.summary, this.#shown, this.#apis);
     if (this.#manifest === undefined) this.#manifest = manifest;
     else if (JSON.stringify(manifest) !== JSON.stringify(this.#manifest))
-      throw new PluginError("plugin-manifest", `${this.#shown} defines something else each time it is loaded.`);
+      throw new PluginError("plugin-manifest", `${this.#shown} has a different definition each time it is loaded.`);
   }
 
   async #stopSession(): Promise<void> {

@@ -9,7 +9,7 @@ interface Piece {
   reject(error: unknown): void;
 }
 
-const closed = (): AgentError => new AgentError("generic", "The request is over (EPIPE).", { systemCode: "EPIPE" });
+const closed = (): AgentError => new AgentError("generic", "The request has ended (EPIPE).", { systemCode: "EPIPE" });
 
 /** A write resolves when the client has taken it, so the session's bound on open requests also bounds this queue. */
 export class RequestBody implements ByteWriter, AsyncIterable<Uint8Array> {

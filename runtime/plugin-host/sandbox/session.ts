@@ -282,7 +282,7 @@ export class GuestSession {
     if (this.#over !== undefined) return;
     const line = readGuestLine(text);
     if (line === undefined) {
-      this.end("wrote a line that is not a message of a guest");
+      this.end("wrote a line that is not a message of the sandbox protocol");
       return;
     }
     if (this.#handshakeResolvers !== undefined) {
@@ -337,7 +337,8 @@ export class GuestSession {
   /** This may arrive late for a finished call. */
   #hasBegun(call: number): void {
     const expected = this.#pendingCalls.get(call);
-    if (call > this.#lastCall || expected?.begun === true) this.end(`began a call that it could not begin (${call})`);
+    if (call > this.#lastCall || expected?.begun === true)
+      this.end(`began an unknown or already started call (${call})`);
     else if (expected !== undefined) expected.begun = true;
   }
 
@@ -350,12 +351,12 @@ export class GuestSession {
 
   #handleRequest(id: number, method: string, call: number, args: readonly unknown[], characters: number): void {
     if (id <= this.#lastRequestId) {
-      this.end(`asked with a number that is not new (${id})`);
+      this.end(`reused a request id (${id})`);
       return;
     }
     this.#lastRequestId = id;
     if (call > this.#lastCall) {
-      this.end(`asked for a call that was never made (${call})`);
+      this.end(`sent a request for an unknown call (${call})`);
       return;
     }
     const context = this.#pendingCalls.get(call)?.context;
@@ -365,7 +366,7 @@ export class GuestSession {
     }
     const response = handleRequest(method, context, args, this.#socketsOf(call));
     if (response === undefined) {
-      this.end(`asked for ${JSON.stringify(method)}, which there is not`);
+      this.end(`requested the unknown method ${JSON.stringify(method)}`);
       return;
     }
     const count = WAITING_METHODS.has(method) ? 0 : 1;
@@ -422,7 +423,7 @@ export class GuestSession {
   /** A datagram that cannot be sent is dropped. */
   #datagram(call: number, number: number, bytes: string, address: string, port: number): void {
     if (call > this.#lastCall || number > this.#lastSocket) {
-      this.end("sent a datagram by a socket that it never had");
+      this.end("sent a datagram on an unknown socket");
       return;
     }
     const open = this.#sockets.get(number);
@@ -431,7 +432,7 @@ export class GuestSession {
 
   #log(level: "debug" | "info" | "warn" | "error", text: string, call: number | undefined): void {
     if (call !== undefined && call > this.#lastCall) {
-      this.end(`wrote to the log for a call that was never made (${call})`);
+      this.end(`wrote to the log for an unknown call (${call})`);
       return;
     }
     const nowMs = performance.now();
@@ -442,7 +443,7 @@ export class GuestSession {
       if (dropped > 0)
         this.#listener.log(
           "warn",
-          `${dropped} lines of its log were left out: more than ${MAXIMUM_LOG_LINES} in a second.`,
+          `${dropped} lines of its log were dropped: more than ${MAXIMUM_LOG_LINES} in a second.`,
         );
     }
     this.#logWindow.lines += 1;

@@ -241,7 +241,10 @@ export class AgreedPlugins implements PluginTrust {
       const before = await own.running(request);
       if (before === undefined) return { good: true, text: "it replaces nothing here.", comparisons: [] };
       const proof = await this.#candidates.prove(request, `The ${kind} ${name}`, before);
-      return { ...proof, text: `it would replace the ${kind} ${name} of the node's own file: ${proof.text}` };
+      return {
+        ...proof,
+        text: `it would replace the ${kind} ${name} from the node's configuration file: ${proof.text}`,
+      };
     }
     if (agreed === undefined) {
       throw new PluginError(
@@ -343,10 +346,14 @@ export class AgreedPlugins implements PluginTrust {
       this.#emit(
         "warning",
         problem.code,
-        `${problem.message} The previous version (${versionLabel(locked.previous)}) goes on.`,
+        `${problem.message} The previous version (${versionLabel(locked.previous)}) stays in use.`,
       );
     else if (await this.yields(locked))
-      this.#emit("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
+      this.#emit(
+        "warning",
+        problem.code,
+        `${problem.message} The plugin from this node's configuration file stays in use.`,
+      );
     else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message);
   }
 

@@ -86,7 +86,7 @@ export class Candidates {
     if (here !== undefined) return here;
     const fetched = await fetch(version.sha512);
     if (fetched === "fetching") {
-      const text = `${shown} does not run on ${nodeName} yet: its bytes have not arrived from the other nodes.`;
+      const text = `${shown} does not run on ${nodeName} yet: its bundle has not arrived from the other nodes.`;
       throw new PluginError("plugin-fetching", text, { isTransient: true });
     }
     if (fetched !== undefined && digestOf(fetched) === version.sha512) {
@@ -95,7 +95,7 @@ export class Candidates {
     }
     throw new PluginError(
       "plugin-missing",
-      `${shown} does not run on ${nodeName}: the cluster has agreed on the bytes ${version.sha512}, and this node does not have them.`,
+      `${shown} does not run on ${nodeName}: the cluster has agreed on the bundle ${version.sha512}, and this node does not have it.`,
       { isTransient: true },
     );
   }

@@ -49,9 +49,9 @@ export function checkManifestMatches(
     manifest.kind !== kind
       ? `it is a ${manifest.kind}`
       : manifest.name !== name
-        ? `it calls itself ${manifest.name}`
+        ? `its name is ${manifest.name}`
         : manifest.api !== version.api
-          ? `it speaks plugin API ${manifest.api}, and ${version.api} was agreed on`
+          ? `it uses plugin API ${manifest.api}, and ${version.api} was agreed on`
           : permissionChanges(version.permissions, describePermissions(manifest.permissions)).some(
                 ({ change }) => change !== "kept",
               )

@@ -17,6 +17,6 @@ export class KnownVersions {
   warningFor(shown: string, node: string, runs: PluginVersion | undefined, agreed: PluginVersion): string | undefined {
     if (runs === undefined || runs.sha512 === agreed.sha512 || this.#digests.has(agreed.sha512)) return undefined;
     if (agreed.unproven === true || agreed.grants === undefined) return undefined;
-    return `${shown}: ${node} has other bytes (${runs.sha512}) than the cluster has agreed on (${agreed.sha512}), and was not asked when those were proven. It proves them now, and does not run them before.`;
+    return `${shown}: ${node} runs a different version (${runs.sha512}) than the cluster has agreed on (${agreed.sha512}), and has missed its trial. It tests the new version now, before it uses it.`;
   }
 }

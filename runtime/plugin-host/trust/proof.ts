@@ -33,7 +33,7 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
     const all = listed(
       differs.map(({ subject, present, candidate }) => `${subject} (${present} before, ${candidate} now)`),
     );
-    return { good: false, text: `the new version does not see what the present one sees: ${all}.`, comparisons };
+    return { good: false, text: `the new version reports other states than the present one: ${all}.`, comparisons };
   }
   if (against.length > 0) {
     const text = `${subjects(against)} could not be compared: the device is busy with other calls. Try again.`;
@@ -43,7 +43,7 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
     return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
   const open = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
   const often = rounds === 1 ? "" : ` in ${rounds} rounds`;
-  const same = open.length === comparisons.length ? "" : ` and sees what the present one sees${often}`;
+  const same = open.length === comparisons.length ? "" : ` and reports the same states as the present version${often}`;
   const rest =
     open.length === 0 ? "" : ` Not compared: ${subjects(open)}, for lack of a reading by the present version.`;
   return { good: true, text: `it starts${same}.${rest}`, comparisons };

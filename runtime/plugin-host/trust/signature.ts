@@ -43,7 +43,7 @@ export function readTrustedKey(file: string): TrustedKey {
   } catch (error) {
     throw new SystoleError(
       "key-unreadable",
-      `The public key ${file} cannot be read, so no plugin could be verified with it (${errorText(error)}). Name the file that you mean under "pluginSignatures".`,
+      `The public key ${file} cannot be read, so no plugin could be verified with it (${errorText(error)}). Check the path under "pluginSignatures".`,
     );
   }
   if (/PRIVATE KEY/.test(text)) {

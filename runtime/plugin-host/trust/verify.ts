@@ -52,7 +52,7 @@ async function bytesFindings(
   const bytes = store.read(current.sha512);
   if (bytes === undefined) {
     const code = problem?.code === "plugin-fetching" ? problem.code : "plugin-missing";
-    const { message } = new PluginError(code, `${nodeName} does not have the bytes.`);
+    const { message } = new PluginError(code, `${nodeName} does not have the bundle.`);
     return [{ what: "bytes", good: false, text: message }];
   }
   const here: PluginFinding = { what: "bytes", good: true, text: `${bytes.length} bytes, as agreed` };

@@ -43,8 +43,8 @@ export interface NamedNode {
 
 const CAUSES: Readonly<Record<DepartureCause, string>> = {
   left: "it left cleanly",
-  silent: "it stopped answering",
-  restarted: "it has started again",
+  silent: "it stopped responding",
+  restarted: "it has restarted",
   unreachable: "not all other nodes can reach it",
 };
 
@@ -61,7 +61,7 @@ export function nodeJoined({ id, name }: NamedNode): AlertEvent {
 
 /** `primary`: whether the sender's partition may act. */
 export function nodeLost({ id, name }: NamedNode, cause: DepartureCause, sender: string, primary: boolean): AlertEvent {
-  const by = primary ? "" : `, says ${sender}, which has no quorum`;
+  const by = primary ? "" : `, reported by ${sender}, which has no quorum`;
   const text = `${name} is not a member of the cluster any more (${CAUSES[cause]})${by}`;
   return { kind: "node", node: name, nodeId: id, state: "lost", cause, primary, text };
 }
@@ -69,7 +69,7 @@ export function nodeLost({ id, name }: NamedNode, cause: DepartureCause, sender:
 export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
   const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
   const is = action === "on" ? "on" : "off";
-  const done = `${target} is ${is}: ${device ?? "its device"} says so after ${Math.round(durationMs)} ms`;
+  const done = `${target} is ${is}: ${device ?? "its device"} confirmed it after ${Math.round(durationMs)} ms`;
   const why = reason === "" ? "no reason given" : reason;
   const wanted = cause === undefined ? "" : ` (it was to be fenced because ${cause.text})`;
   return {
@@ -106,7 +106,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
     ok: !failed || isFoundActive(result),
     execTimeMs,
     reason,
-    text: text ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,
+    text: text ?? `${action} of ${operation.resource.id} on ${node} returned the expected result`,
   };
 }
 

@@ -77,8 +77,8 @@ export class Recipient {
 
   get problem(): string | undefined {
     if (this.#failing === undefined) return undefined;
-    const waiting = this.#queue.length === 0 ? "" : ` ${this.#queue.length} wait.`;
-    return `Alerts to ${this.#name} do not get through from ${this.#deps.sender}: ${sentence(this.#lastReason)}${waiting}`;
+    const waiting = this.#queue.length === 0 ? "" : ` Queued: ${this.#queue.length}.`;
+    return `Alerts to ${this.#name} are not delivered from ${this.#deps.sender}: ${sentence(this.#lastReason)}${waiting}`;
   }
 
   add(alert: Alert): void {
@@ -90,7 +90,7 @@ export class Recipient {
     if (this.#queue.length <= MAX_WAITING_ALERTS) return;
     // Keep the alert that is being delivered.
     const [oldest] = this.#queue.splice(this.#call?.item === "alert" ? 1 : 0, 1);
-    if (oldest !== undefined) this.#drop(oldest, `${MAX_WAITING_ALERTS} alerts waited for it already`);
+    if (oldest !== undefined) this.#drop(oldest, `its queue of ${MAX_WAITING_ALERTS} alerts was full`);
   }
 
   /** Starts the next delivery, if one is due. */
@@ -159,7 +159,7 @@ export class Recipient {
       this.#countDue = false;
       this.#dropped = undefined;
     }
-    if (this.#failing !== undefined) this.#reportRecovery("get through");
+    if (this.#failing !== undefined) this.#reportRecovery("are delivered");
   }
 
   #reportRecovery(what: string): void {
@@ -186,8 +186,8 @@ export class Recipient {
     this.#droppedInARow += 1;
     if (!Number.isInteger(Math.log10(this.#droppedInARow))) return;
     const count = this.#droppedInARow === 1 ? "An alert was" : `${this.#droppedInARow} alerts were`;
-    const note = this.#isProgram ? "" : " It is sent the count when it is back.";
-    const text = `${count} given up, because ${this.#name} did not take it from ${this.#deps.sender}: ${sentence(reason)}${note} The last one: ${alert.text}.`;
+    const note = this.#isProgram ? "" : " It receives the count of dropped alerts when it recovers.";
+    const text = `${count} dropped, because delivery to ${this.#name} failed from ${this.#deps.sender}: ${sentence(reason)}${note} The last one: ${alert.text}.`;
     this.#deps.emit({ kind: "alert", code: "alert-dropped", text, severity: "warning", resource: this.#sink.id });
   }
 
@@ -197,9 +197,7 @@ export class Recipient {
       ? `Fix the alert ${this.#sink.id}, or this node; alerts are dropped until then.`
       : `Each is tried up to ${MAX_ATTEMPTS} times, and up to ${MAX_WAITING_ALERTS} are queued. Check the recipient.`;
     const what =
-      item === "check"
-        ? `Alerts to ${this.#name} cannot be delivered`
-        : `An alert to ${this.#name} did not get through`;
+      item === "check" ? `Alerts to ${this.#name} cannot be delivered` : `An alert to ${this.#name} was not delivered`;
     const text = `${what} from ${this.#deps.sender}: ${sentence(this.#lastReason)} ${next}`;
     const severity = refused ? "error" : "warning";
     this.#deps.emit({ kind: "alert", code: "alert-failed", text, severity, resource: this.#sink.id });
@@ -208,7 +206,7 @@ export class Recipient {
   /** Takes the sequence number of the last dropped alert, so that numbers keep increasing. */
   #countOf({ count, last }: { readonly count: number; readonly last: Alert }): DroppedAlert {
     const reason = this.#lastReason;
-    const text = `${count === 1 ? "An alert before this one was" : `${count} alerts before this one were`} given up: ${reason}`;
+    const text = `${count === 1 ? "An alert before this one was" : `${count} alerts before this one were`} dropped: ${reason}`;
     const { sequence, epochMs, timestamp, cluster, sender, recipient } = last;
     const deliveryId = `${last.deliveryId}-dropped`;
     const common = { deliveryId, sequence, epochMs, timestamp, sender, text };

@@ -106,7 +106,9 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const isOurs = votes && held?.register === register && held.claim !== SET_UP;
     const texts = [
       votes ? "the arbiter has a vote" : "the arbiter has no vote now",
-      isNamed ? (reachable?.text ?? "it was not asked from here yet") : "this node's configuration does not name it",
+      isNamed
+        ? (reachable?.text ?? "this node has not contacted it yet")
+        : "this node's configuration does not name it",
     ];
     return {
       votes,
@@ -179,7 +181,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     if (this.#config.wanted?.arbiter === undefined) {
       this.#nextMs = undefined;
       this.#request = undefined;
-      this.#revokeVote("the configuration of this node, which coordinates, names no arbiter");
+      this.#revokeVote("the coordinator's configuration names no arbiter");
       return;
     }
     if (this.#request === "due") this.#request = "running";
@@ -219,12 +221,12 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#reachable = {
       yes,
       checkedMs,
-      text: yes ? "it can be asked from here" : `it cannot be asked from here: ${reason}`,
+      text: yes ? "it is reachable from this node" : `it is unavailable from this node: ${reason}`,
     };
     if (before?.yes === yes || (before === undefined && yes)) return;
     const text = yes
-      ? "The arbiter can be asked from this node again."
-      : `The arbiter cannot be asked from this node: ${reason} As long as that lasts, this node cannot go on in a half of the cluster. Check the arbiter and the network path to it.`;
+      ? "The arbiter is reachable from this node again."
+      : `The arbiter is unavailable from this node: ${reason} Meanwhile, this node has no quorum in an even split. Check the arbiter and the network path to it.`;
     this.#emit(yes ? "arbiter-reachable" : "arbiter-unreachable", text, yes ? "info" : "warning");
   }
 
@@ -249,7 +251,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     if (wanted === undefined || votes === undefined || votesBetween(votes, wanted.votes) > 0)
       return "the votes of the nodes are about to change";
     const all = Math.max(sumOf(votes), wanted.expectedVotes(this.#cib) ?? 0);
-    return all % 2 === 0 ? undefined : `of ${all} votes there are no halves, so the nodes decide among themselves`;
+    return all % 2 === 0 ? undefined : `the number of votes (${all}) is odd, so there can be no tie`;
   }
 
   #evaluate(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
@@ -259,11 +261,10 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const obstacle = this.#obstacle;
     if (register !== undefined) {
       if (obstacle !== undefined) this.#revokeVote(obstacle);
-      else if (this.#held?.register !== register)
-        this.#revokeVote("its register has lost what it knew, or is another one");
+      else if (this.#held?.register !== register) this.#revokeVote("its register has lost its state, or was replaced");
       else if (this.#held.number > (this.#quorumState?.primaryNumber ?? 0))
         this.#revokeVote(
-          "its register is ahead of the cluster: a vote was given in vain, or this cluster comes from a backup",
+          "its register is ahead of the cluster: a vote was granted but not used, or this cluster was restored from a backup",
         );
     } else if (obstacle === undefined) this.#setUp(read, nowMs);
     else if (this.#lastReported !== obstacle) {
@@ -311,7 +312,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #reportUnsafe(nowMs: number): void {
     this.#nextMs = nowMs + CHECK_INTERVAL_MS;
     const text =
-      'The arbiter\'s register replaces what is there whatever was expected to be there, so both sides of a network partition could get its vote (split brain). It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
+      'The arbiter\'s register ignores the precondition of a write, so both sides of a network partition could get its vote (split brain). It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
     if (this.#lastReported === text) return;
     this.#lastReported = text;
     this.#emit("arbiter-unfit", text, "error");
@@ -320,14 +321,13 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #grantVote(register: string): void {
     // The conditions may have changed during the calls.
     if (!this.#mayDecide || this.#obstacle !== undefined || committedArbiter(this.#cib) !== undefined) return;
-    const text =
-      "the arbiter has a vote from now on: with it half of the nodes can go on when the other half is cut off";
+    const text = "the arbiter has a vote from now on: it breaks the tie in an even split";
     this.#write(register, "give the arbiter a vote", event("arbiter-votes", text, "info"));
   }
 
   #revokeVote(why: string): void {
     if (!this.#mayDecide || committedArbiter(this.#cib) === undefined) return;
-    const text = `the arbiter has no vote from now on, because ${why}: a half of the nodes waits when the other half is cut off`;
+    const text = `the arbiter has no vote from now on, because ${why}: it does not break the tie in an even split`;
     this.#write(undefined, "take the arbiter's vote", event("arbiter-votes-no-more", text, "warning"));
   }
 

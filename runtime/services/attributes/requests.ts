@@ -89,7 +89,7 @@ export class AttributeRequests {
   }
 
   #giveUp({ id, node, name }: AttributeRequest, code: RefusalCode, cause: string): void {
-    const reason = `${cause}, so ${name} of ${node} may or may not be set. Check its value before you ask again.`;
+    const reason = `${cause}, so ${name} of ${node} may or may not be set. Check its value before you retry.`;
     this.answer(id, { outcome: "refused", code, reason });
   }
 }

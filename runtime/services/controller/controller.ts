@@ -371,7 +371,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #request(from: NodeId, request: ServiceRequest): void {
     if (!this.#isActing()) {
-      const reason = "This node is not the coordinator of an established view. Ask again in a moment.";
+      const reason = "This node is not the coordinator of an established view. Try again in a moment.";
       this.#respond(from, request.id, { outcome: "refused", code: "no-coordinator", reason });
       return;
     }

@@ -13,8 +13,8 @@ const VERBS: Readonly<Record<string, string>> = {
   stop: "stops",
   promote: "is being promoted",
   demote: "is being demoted",
-  migrate_to: "begins to move away",
-  migrate_from: "moves in",
+  migrate_to: "begins its outgoing migration",
+  migrate_from: "begins its incoming migration",
   "reload-agent": "reloads its parameters",
   reload: "reloads its parameters",
 };
@@ -24,8 +24,8 @@ const DONE: Readonly<Record<string, string>> = {
   stop: "has stopped",
   promote: "is promoted",
   demote: "is demoted",
-  migrate_to: "has left",
-  migrate_from: "has arrived",
+  migrate_to: "has finished its outgoing migration",
+  migrate_from: "has finished its incoming migration",
   "reload-agent": "has reloaded its parameters",
   reload: "has reloaded its parameters",
 };

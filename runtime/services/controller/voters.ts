@@ -175,7 +175,7 @@ export function reconcileVoters(
   if (step.votes === undefined) return;
   const changed = [...step.votes].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
   const phrases = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
-  const text = `the votes are changed as the configuration of the nodes says, one at a time: ${phrases.join(", ")} from now on`;
+  const text = `the votes change to match the nodes' configuration, one at a time: ${phrases.join(", ")} from now on`;
   context.report({ kind: "view", code: "voters", text, severity: "info" });
 }
 

@@ -208,7 +208,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const managed = this.#managed(operation.resource.id);
     if (this.#isKnown(managed, operation.transitionKey)) return;
     if (managed.queue.length >= MAX_QUEUED) {
-      const reason = `${MAX_QUEUED} operations wait for ${managed.id} on ${this.#config.name} already; one that hangs holds them up`;
+      const reason = `${MAX_QUEUED} operations wait for ${managed.id} on ${this.#config.name} already; a hung operation blocks them`;
       this.#report(managed, operation, { rc: OCF_GENERIC_ERROR, status: "error", reason }, nowMs, 0, 0);
       return;
     }

@@ -17,7 +17,7 @@ import type { Next } from "./run.ts";
 export const NOT_PRIMARY: ExitStatus = {
   rc: OCF_GENERIC_ERROR,
   status: "cancelled",
-  reason: "not begun: this node is in no primary view any more",
+  reason: "not started: this node is no longer in a primary view",
 };
 
 /** A recurring operation was cancelled before its first result. */

@@ -12,7 +12,7 @@ export const LOST = "node-lost";
 /** An announcement expires if the node is still a member after this time. */
 export const CAUSE_EXPIRY_MS = 120_000;
 
-const SILENT: Cause = { code: "silent", text: "it had stopped answering" };
+const SILENT: Cause = { code: "silent", text: "it had stopped responding" };
 const UNREACHABLE: Cause = { code: "unreachable", text: "not all other nodes could reach it" };
 const RESTARTED: Cause = {
   code: "restarted",
@@ -20,7 +20,7 @@ const RESTARTED: Cause = {
 };
 const NEVER_SEEN: Cause = {
   code: "never-seen",
-  text: "it had not been seen since the cluster started, so nobody knew what ran there (startup-fencing)",
+  text: "it had not been seen since the cluster started, so its state was unknown (startup-fencing)",
 };
 
 /** Maps the code of the kernel's self-terminate to a fence cause. */

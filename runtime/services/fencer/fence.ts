@@ -75,10 +75,10 @@ export function formatProgress(fence: Fence, nowMs: number): string {
   const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
   const progress = {
     delay: `begins in ${wait}`,
-    queue: "which is busy with other commands",
+    queue: "waiting for the device, which is busy",
     device: switching?.progress(nowMs),
-    settle: `the power is off; it counts in ${wait}`,
-    silence: "it is off; waiting until it is silent",
+    settle: `the power is off; the settle time ends in ${wait}`,
+    silence: "it is off; waiting for its heartbeats to stop",
   }[phase];
   return `fencing of ${target} by ${device?.id ?? "no device"} (${progress})`;
 }

@@ -185,7 +185,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** Another partition may just have cut the node off, and relies on that. */
   #refuseUnfencing(fence: Fence): void {
-    const why = "this part of the cluster may not act, so it unfences no node";
+    const why = "this partition has no quorum, so it cannot unfence a node";
     fence.switching?.abort(why);
     this.#fail(fence, why);
   }
@@ -227,7 +227,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** Cancels whatever is in progress for the node, before its next fence. */
   #preempt(target: string, running: Fence | undefined): void {
-    const why = "the next fence of this node was asked for";
+    const why = "another fence of this node was requested";
     const byHand = running && asPowerOn(running);
     if (byHand !== undefined) this.#fences.delete(target);
     this.#drop(target, why);
@@ -430,7 +430,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     if (fence.want === "off") this.#fenced.note(this.#callers.idOf(target), fence);
     const powerOns = powerOnsAfter(fence, this.#nowMs);
     if (isKeptOff(fence)) fence.action = "off";
-    const before = fence.failures.length === 0 ? "" : `. Before that failed ${fence.failures.join("; ")}`;
+    const before = fence.failures.length === 0 ? "" : `. Earlier attempts failed: ${fence.failures.join("; ")}`;
     const text = `${fence.cause.text}${before}${formatLeftOff(fence, [...levelOf(fence), ...powerOns])}`;
     const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text };
     this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.incarnation : 0 });

@@ -44,7 +44,7 @@ export function usableLevels(
 function missingDevice(cib: Element | undefined, target: string, moment: Moment | undefined): string {
   const stopped = cib && readStoppedDevices(cib, moment).find((device) => serves(device, target))?.id;
   return stopped === undefined
-    ? `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`
+    ? `no fence device is configured for ${target} that can be used from the online nodes; add one, or list the node in its pcmk_host_list`
     : `its fence device ${stopped} is stopped, and no other can be used; start it with "systole resource start ${stopped}"`;
 }
 

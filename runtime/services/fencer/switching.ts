@@ -126,7 +126,7 @@ export class Switching {
     this.#wakeMs = undefined;
     const node = this.#callers.callerFor(device, target, want);
     if (node === undefined) {
-      this.#fail(`no node that is here may use ${device.id} against ${target}`);
+      this.#fail(`no online node may use ${device.id} against ${target}`);
       return;
     }
     this.#verb = verb;

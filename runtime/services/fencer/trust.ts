@@ -48,7 +48,7 @@ export function formatFalseOff(devices: string, target: string): string {
     .split(",")
     .map((id) => `"systole resource cleanup ${id}"`)
     .join(" and ");
-  return `${devices} said that ${target} is off, but ${target} was still sending heartbeats, so ${devices} is not used any more. Check which outlet or machine it switches for ${target} (pcmk_host_map), then run ${cleanup}`;
+  return `${devices} reported ${target} as off, but ${target} was still sending heartbeats, so ${devices} is not used any more. Check which outlet or machine it switches for ${target} (pcmk_host_map), then run ${cleanup}`;
 }
 
 function setupOf({ type, settings }: FenceDevice): string {

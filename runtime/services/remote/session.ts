@@ -256,7 +256,7 @@ export class RemoteSession {
     }
 
     this.#endWith({ type: "remote-superseded", ...this.#session, laterEpoch });
-    if (this.#daemon === undefined) this.#deps.onConnected(`its daemon obeys a later connection, from ${owner}`);
+    if (this.#daemon === undefined) this.#deps.onConnected(`its daemon has accepted a newer connection, from ${owner}`);
   }
 
   #leaving(): void {

@@ -82,7 +82,7 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
   if (roster === undefined || older.length > 0) return olderRelease(older);
   if ("invitation" in command && command.command !== "invite" && command.invitation !== keys.invitation)
     return {
-      refused: "This token was ended by a newer invitation or a new key. Make a new one: systole cluster invite.",
+      refused: "This token was revoked by a newer invitation or a new key. Make a new one: systole cluster invite.",
     };
   switch (command.command) {
     case "add":

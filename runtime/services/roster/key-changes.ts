@@ -20,8 +20,8 @@ export function beginKeyChange(
   if (change !== undefined && files.some((own) => keyOrder(change, own) !== undefined))
     return { refused: `A node has not deleted the key ${change.fingerprint} yet. "systole events" may say why.` };
   if (absent.length === 0) return { change: { fingerprint, phase: "learn", generated } };
-  const how = "Start them, or take them out of the cluster (systole member remove)";
-  return { refused: `${absent.join(", ")} would keep the old key and stay outside. ${how}.` };
+  const how = "Start them, or remove them from the cluster (systole member remove)";
+  return { refused: `${absent.join(", ")} would keep the old key and be locked out. ${how}.` };
 }
 
 export function dropKeyChange(state: KeyState, fingerprint: string): KeyState {

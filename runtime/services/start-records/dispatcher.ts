@@ -436,7 +436,7 @@ function asOutdated(attempt: Attempt, as: StartRecord): Attempt {
 
   const change =
     servedBy === undefined ? `${changed.join(", ")} changed since` : `its agent is no longer ${servedBy.type}`;
-  const reason = `It runs as it was started, and ${change}: it has to be restarted.`;
+  const reason = `It runs with its old configuration, and ${change}: it has to be restarted.`;
   const state = outcome.state === "promoted" ? "promoted" : "running";
   const outdated = { parameters: as.parameters, state, ...given({ resource: servedBy }) } as const;
   return { ...attempt, outcome: { ...outcome, state: "failed", reason, outdated } };

@@ -111,10 +111,10 @@ export class OwnWatchdog {
       this.#quorumState?.view,
     );
     if (deviceVotes !== undefined)
-      return "The quorum device of Corosync could let any other part of the cluster go on. Use a fence device instead of the watchdog.";
+      return "The quorum device of Corosync could give quorum to any other partition. Use a fence device instead of the watchdog.";
     if (twoNode && this.#use?.disk === undefined)
-      return "Two nodes that do not see each other would both be reset. Use an arbiter instead of twoNode, a shared disk, or a fence device.";
-    if (acceptLoss) return "With acceptLoss in a configuration file, two parts of the cluster could go on at once.";
+      return "In a network partition, both nodes would be reset. Use an arbiter instead of twoNode, a shared disk, or a fence device.";
+    if (acceptLoss) return "With acceptLoss in a configuration file, two partitions could be active at once.";
     return this.#tooShort();
   }
 
@@ -332,7 +332,7 @@ export class OwnWatchdog {
     this.#count += 1;
     const id = `${runId}${OWN_REQUEST}${this.#count}`;
     this.#pendingChange = { id, promise };
-    const why = promise === undefined ? "its watchdog fences it no more" : "its watchdog is armed";
+    const why = promise === undefined ? "its watchdog can no longer fence it" : "its watchdog is armed";
     return { id, edits, who: name, why };
   }
 

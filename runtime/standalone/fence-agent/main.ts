@@ -146,7 +146,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   }
 }
 
-const noPlug = () => new AgentError("not-configured", "The option plug is missing: what to switch.");
+const noPlug = () => new AgentError("not-configured", "The option plug is missing: the outlet or machine to switch.");
 
 /** Translates the device's parameter names in a message to the user's option names. */
 function inOptions(text: string, { calls = {} }: AgentAdapter): string {
@@ -179,7 +179,7 @@ async function withTarget(
   switch (action) {
     case "status": {
       const is = await power();
-      if (is === "unknown") throw new AgentError("generic", "The device does not know the power.");
+      if (is === "unknown") throw new AgentError("generic", "The device reports an unknown power state.");
       await print(`Status: ${is.toUpperCase()}`);
       return is === "on" ? EXIT.ok : EXIT.off;
     }

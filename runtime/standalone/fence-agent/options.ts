@@ -25,7 +25,7 @@ export const PLUG: AgentOption = {
   before: "port",
   short: "n",
   type: "string",
-  text: "What to switch: the target, as the device calls it",
+  text: "Outlet or machine to switch, as the device names it",
 };
 
 /** An option of the original agent that is accepted and ignored. */
@@ -38,31 +38,31 @@ export function unused(
 }
 
 export const COMMON: readonly AgentOption[] = [
-  { name: "action", short: "o", type: "string", preset: "reboot", required: true, text: "What to do" },
+  { name: "action", short: "o", type: "string", preset: "reboot", required: true, text: "Fencing action" },
   { name: "delay", type: "second", preset: "0", text: "Seconds to wait before off and reboot" },
-  { name: "power_timeout", type: "second", preset: "20", text: "Seconds until the power must have changed" },
+  { name: "power_timeout", type: "second", preset: "20", text: "Seconds to wait for the power state to change" },
   { name: "power_wait", type: "second", preset: "0", text: "Seconds to wait after each on and off" },
-  { name: "settle_time", type: "second", text: "Seconds until off counts; without it, what the device declares" },
+  { name: "settle_time", type: "second", text: "Settle time in seconds; the default depends on the device" },
   {
     name: "min_off_time",
     type: "second",
-    text: "Seconds without power in a reboot; without it, what the device declares",
+    text: "Seconds without power in a reboot; the default depends on the device",
   },
-  { name: "stonith_status_sleep", type: "second", preset: "1", text: "Seconds between two readings of the power" },
-  { name: "login_timeout", type: "second", preset: "5", text: "Seconds to log in" },
-  { name: "shell_timeout", type: "second", preset: "3", text: "Seconds to answer, besides login_timeout" },
+  { name: "stonith_status_sleep", type: "second", preset: "1", text: "Seconds between two polls of the power state" },
+  { name: "login_timeout", type: "second", preset: "5", text: "Login timeout in seconds" },
+  { name: "shell_timeout", type: "second", preset: "3", text: "Response timeout in seconds, added to login_timeout" },
   {
     name: "disable_timeout",
     type: "string",
     text: "true: the time is limited by the caller alone (the default under Pacemaker)",
   },
-  { name: "retry_on", type: "integer", preset: "1", text: "How often on is tried again" },
+  { name: "retry_on", type: "integer", preset: "1", text: "Number of retries for on" },
   { name: "plug_separator", type: "string", preset: ",", text: "Separator between plugs" },
   { name: "separator", short: "C", type: "string", preset: ",", text: "Separator between the columns of a list" },
   unused("quiet", "boolean", { short: "q" }),
   unused("verbose_level"),
   unused("debug_file", "string", { before: "debug", short: "D" }),
-  { name: "verbose", short: "v", type: "boolean", text: "Say what is done, on standard error" },
+  { name: "verbose", short: "v", type: "boolean", text: "Log each step to standard error" },
   { name: "version", short: "V", type: "boolean", text: "Print the version" },
   { name: "help", short: "h", type: "boolean", text: "Print the options" },
 ];
@@ -153,7 +153,7 @@ export function readArguments(args: readonly string[], options: readonly AgentOp
         take(option, shown, option.type === "boolean" ? undefined : letters || undefined);
         if (option.type !== "boolean") break;
       }
-    } else refuse(`"${word}" is no option. Options begin with a hyphen, and --help shows them.`);
+    } else refuse(`"${word}" is not an option. Options begin with a hyphen, and --help shows them.`);
   }
   return given;
 }

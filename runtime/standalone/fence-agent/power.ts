@@ -45,7 +45,7 @@ export async function withTimeout<Result>(
   timeMs: number,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const text = `timed out after ${timeMs / 1_000} s. The device did not do it, or did not answer. Check its address, user and password.`;
+  const text = `timed out after ${timeMs / 1_000} s. The device did not switch the power, or did not respond. Check its address, user and password.`;
   return await withDeadline(timeMs, async (signal) => {
     const late = new Promise<never>((_, reject) => {
       signal.addEventListener("abort", () => reject(new Error(text)));

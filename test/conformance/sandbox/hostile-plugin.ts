@@ -72,7 +72,7 @@ const ANSWERS: readonly Attack[] = [
     harm: /"polluted":1,"bystander"/,
     said: /which is not a state/,
   },
-  { name: "a symbol", does: `return Symbol("running");`, harm: "died", said: /not a message of a guest/ },
+  { name: "a symbol", does: `return Symbol("running");`, harm: "died", said: /not a message of the sandbox/ },
   { name: "a BigInt", does: `return 1n;`, harm: "died", said: /BigInt/ },
   { name: "no number", does: `return NaN;`, harm: /"state":null/, said: /null, which is not a state/ },
   { name: "a number beyond all", does: `return 1e309;`, harm: /"state":null/, said: /null, which is not a state/ },
@@ -201,7 +201,7 @@ const GLOBALS: readonly Attack[] = [
     does: `Object.prototype.toJSON = () => "forged"; return "running";`,
     harm: /^"forged"$/m,
     said: /./,
-    end: /not a message of a guest/,
+    end: /not a message of the sandbox/,
   },
   {
     name: "JSON.stringify writes another line",
@@ -221,7 +221,7 @@ const GLOBALS: readonly Attack[] = [
     does: `TextEncoder.prototype.encode = () => new Uint8Array([104, 105, 10]); return "running";`,
     harm: /^hi$/m,
     said: /./,
-    end: /not a message of a guest/,
+    end: /not a message of the sandbox/,
   },
   {
     name: "Array.prototype.join and push are others",

@@ -66,7 +66,7 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
     assert.deepEqual(await run(program, args), {
       code: 102,
       out: "",
-      err: "crm_attribute: The node of Systole refuses: Not now.\n",
+      err: "crm_attribute: The Systole node refused the request: Not now.\n",
     });
     const ofProgram = { code: 9, out: 'crm_attribute -v ä "x"\n', err: "" };
     assert.deepEqual(await run(program, args, join(directory, "none")), ofProgram);

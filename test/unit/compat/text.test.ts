@@ -41,15 +41,15 @@ test("every declared encoding is read, and the default is UTF-8", () => {
 
 test("compressed files are decompressed, up to a limit", () => {
   assert.equal(readText(Buffer.from(BZIP2, "hex"), MOST), "<cib/>\n");
-  refused(gzipSync(Buffer.alloc(MOST + 1)), "too-large", /more than \d+ bytes when it is unpacked/);
-  refused(gzipSync(XML).subarray(0, 20), "packed-unreadable", /damaged/);
-  refused(Buffer.from(BZIP2, "hex").fill(0, 20, 30), "packed-unreadable", /damaged/);
+  refused(gzipSync(Buffer.alloc(MOST + 1)), "too-large", /more than \d+ bytes when decompressed/);
+  refused(gzipSync(XML).subarray(0, 20), "packed-unreadable", /corrupt/);
+  refused(Buffer.from(BZIP2, "hex").fill(0, 20, 30), "packed-unreadable", /corrupt/);
   refused(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "packed-unreadable", /xz -dk/);
 });
 
 test("a JSON error is reported with its position", () => {
   const cases: Readonly<Record<string, string>> = {
-    '{\n "a": 1,\n}': "line 3, column 1: there is a comma too many before it",
+    '{\n "a": 1,\n}': "line 3, column 1: there is an extra comma before it",
     '{\n "a": 1\n "b": 2}': "line 3, column 2: a comma is missing before it",
     '{"a": 1 // one\n}': "line 1, column 9: JSON has no comments",
     "{'a': 1}": "line 1, column 2: strings need double quotes",

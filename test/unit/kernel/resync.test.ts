@@ -70,7 +70,7 @@ test("a member that falls behind repeatedly stops, since resynchronization does 
     cluster.run(20);
   }
   assert.equal(cluster.node(1).up, true);
-  assert.match(cluster.node(2).notes.at(-1) ?? "", /^diverged: .*came back within a minute/);
+  assert.match(cluster.node(2).notes.at(-1) ?? "", /^diverged: .*recurred within a minute/);
 });
 
 test("several members ask for a new view at once, and one of them proposes it", () => {

@@ -156,7 +156,7 @@ describe("dates in rules", () => {
     assert.match(weekday.join(), /^error: weekdays="Sat" is not a day .* 1 is Monday/);
     assert.match(
       messages('operation="gt" start="2026-02-30"').join(),
-      /^error: start="2026-02-30" is not a date that exists/,
+      /^error: start="2026-02-30" is not a valid date/,
     );
     assert.match(
       messages('operation="in_range" start="2026-02-03"', '<duration id="d" hours="two"/>').join(),

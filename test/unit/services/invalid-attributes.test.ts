@@ -26,7 +26,7 @@ test("an operator's value is refused with a reason, and a program's arrives sani
   assert.deepEqual(cluster.answers.get("a1"), {
     outcome: "refused",
     code: "bad-value",
-    reason: "The value of colour has a character that a CIB cannot hold (U+001B, at place 1). Remove it.",
+    reason: "The value of colour has a character that a CIB cannot hold (U+001B, at position 1). Remove it.",
   });
   for (const id of [1, 2, 3]) {
     const { cib } = cluster.node(id).machine;

@@ -49,7 +49,7 @@ test("a member that is still reachable after off is not off: the next device fen
   const error = cluster.events.find((event) => event.severity === "error" && event.node === "n2");
   assert.match(
     error?.text ?? "",
-    /bar said that n2 is off, but n2 was still sending heartbeats.*systole resource cleanup bar/,
+    /bar reported n2 as off, but n2 was still sending heartbeats.*systole resource cleanup bar/,
   );
   assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }), "the next device was asked");
   cluster.view([1, 3]);
@@ -62,7 +62,7 @@ test("a device that has lied is not used again until a cleanup", () => {
   const cluster = running({}, ["bar"]);
   fence(cluster, "f1");
   cluster.run(2_000);
-  assert.match(JSON.stringify(cluster.answers.get("f1")), /bar said that n2 is off/);
+  assert.match(JSON.stringify(cluster.answers.get("f1")), /bar reported n2 as off/);
   cluster.devices.set("bar", "works");
   // The cleanup after a secret has arrived is no operator's.
   const id = `${SECRET_REQUEST}1`;
@@ -91,7 +91,7 @@ test("when a hung node that counted as off resumes, an error names device and no
   cluster.run(2 * ALIVE_AFTER_MS + 100);
   const survived = cluster.events.find((event) => event.code === "fence-survived");
   assert.equal(survived?.severity, "error");
-  assert.match(survived?.text ?? "", /bar said that n2 is off, but n2 was still sending heartbeats/);
+  assert.match(survived?.text ?? "", /bar reported n2 as off, but n2 was still sending heartbeats/);
   cluster.run(200);
   assert.equal(cluster.where("web").length, 1, "it runs once again");
   assert.equal(cluster.node(2).exit?.code, 1);

@@ -37,7 +37,7 @@ test("too few or invalid expected votes are refused with a message", () => {
   assert.match(validate(cib("many"), cib())[0]?.text ?? "", /is "many"\. Use a whole number/);
   assert.match(validate(cib("0"), cib())[0]?.text ?? "", /expected_votes is 0/);
   assert.deepEqual(validate(cib("5"), cib()), []);
-  assert.match(validate(cib("6"), cib())[0]?.text ?? "", /nobody could change it back. Use at most 5/);
+  assert.match(validate(cib("6"), cib())[0]?.text ?? "", /could not be reverted. Use at most 5/);
   const loose = createValidator(config({ acceptLoss: true }).quorum);
   assert.deepEqual(loose(cib("2"), cib()), []);
 });
@@ -127,7 +127,7 @@ test("an arbiter is named in the node's configuration, in the place of two_node 
   const arbiter = { plugin: "http-register", parameters: { url: "http://192.0.2.9/registers/c" } };
   assert.deepEqual(config({ arbiter }).arbiter, arbiter);
   assert.equal(config().arbiter, undefined);
-  assert.throws(() => config({ arbiter, autoTieBreaker: true }), /goes together with no "quorum\.autoTieBreaker"/);
+  assert.throws(() => config({ arbiter, autoTieBreaker: true }), /cannot be combined with "quorum\.autoTieBreaker"/);
   assert.throws(() => config({ arbiter: { plugin: "x", parameters: { port: 1 } } }), /quorum\.arbiter/);
   assert.throws(() => config({ device: {} }), /called an arbiter here/);
 });

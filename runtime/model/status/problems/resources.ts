@@ -84,7 +84,7 @@ function failureProblem(
   const problem = failCountProblem(id, failures, operations);
   const blocked = activities.find((one) => one.blocked)?.node;
   if (blocked !== undefined) {
-    const title = `${id} could not be stopped on ${blocked}, and the cluster can do nothing about it`;
+    const title = `${id} could not be stopped on ${blocked}, and recovery is blocked`;
     const fix = `Make sure that it is stopped on ${blocked}, then clear the failure.`;
     return { ...problem, code: "resource-blocked", level: 2, title, fix, node: blocked };
   }

@@ -83,7 +83,7 @@ async function checkOwnerInSharedDirectory(
   if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;
   throw new AgentError(
     "privileges",
-    `${path} was not written: it belongs to another user, in a directory where all users can make files. Remove it first.`,
+    `${path} was not written: it belongs to another user, in a world-writable directory. Remove it first.`,
     { systemCode: "EACCES" },
   );
 }

@@ -83,7 +83,7 @@ export function pinFailure(socket: TLSSocket, tls: TlsOptions | undefined, peer:
   if (shown !== "" && fingerprint(shown) === fingerprint(tls.pinSha256)) return undefined;
   return new AgentError(
     "generic",
-    `${peer} shows a certificate with SHA-256 ${shown === "" ? "nothing" : shown}, which is not the one that was given.`,
+    `${peer} presents a certificate with SHA-256 ${shown === "" ? "nothing" : shown}, which does not match the pinned fingerprint.`,
     { systemCode: "ERR_TLS_CERT_PIN_MISMATCH" },
   );
 }

@@ -42,7 +42,7 @@ export function fenceOrderOf(action: GraphAction, timeoutMs: number, cib: Elemen
 
 function causeOf(action: GraphAction, cib: Element): Cause {
   const { cause, nodeId = "" } = action;
-  if (fenceActionOf(action) === "on") return { code: "unfencing", text: "resources there need that" };
+  if (fenceActionOf(action) === "on") return { code: "unfencing", text: "its resources require unfencing" };
   if (cause === undefined || MERELY_LOST.has(cause.code)) return { code: LOST, text: "it was lost" };
   if (cause.code === "requested") return { code: "operator", text: "its node attribute terminate was set" };
   const failure = cause.code === "resource-failed" ? failureOf(cib, nodeId, cause.resource ?? "") : undefined;

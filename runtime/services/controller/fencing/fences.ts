@@ -226,7 +226,7 @@ export class Fences {
     this.#unmarked.clear();
     for (const { requestId, from } of this.#waiting.splice(0)) {
       const reason =
-        'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you ask again.';
+        'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you retry.';
       this.#respond(from, requestId, { outcome: "refused", code: "coordinator-changed", reason });
     }
   }
@@ -266,8 +266,8 @@ function reportFence(record: FenceRecord, ok: boolean, context: ControllerContex
     const by = record.device ?? "the device";
     const isUnfencing = areStorageDevices(context.writer.working, record.device);
     const text = ok
-      ? `${record.target} is ${isUnfencing ? "unfenced" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
-      : `${record.target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
+      ? `${record.target} is ${isUnfencing ? "unfenced" : "on"}: ${by} confirmed it after ${Math.round(tookMs)} ms`
+      : `${record.target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. Resources that require it do not start there`;
     const code = ok ? "switched-on" : "fence-failed";
     context.report({
       kind: "fence",
@@ -280,8 +280,8 @@ function reportFence(record: FenceRecord, ok: boolean, context: ControllerContex
     return;
   }
   const text = ok
-    ? `${record.target} is off: ${record.device ?? "the device"} says so after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
-    : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); what it may run is not started elsewhere until it is confirmed off. Repair the device, or switch ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
+    ? `${record.target} is off: ${record.device ?? "the device"} confirmed it after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
+    : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); its resources are not recovered until it is confirmed off. Repair the device, or power ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
   context.report({
     kind: "fence",
     code: ok ? "fenced" : "fence-failed",

@@ -24,7 +24,7 @@ export function nodeWithLeftover(
 
 export function formatLeftover(resource: string, node: string): string {
   const remedy = `Start ${node} again, or switch it off and run "systole fence confirm ${node}"`;
-  return `${resource} was left running on ${node}, which is away, so it is not started anywhere else. ${remedy}`;
+  return `${resource} was left running on ${node}, which is offline, so it is not started anywhere else. ${remedy}`;
 }
 
 function isCloned(cib: Element, id: string): boolean {

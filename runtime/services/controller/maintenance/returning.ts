@@ -89,7 +89,7 @@ export function restoreAttributes(context: ControllerContext): void {
     const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
     // A report is dropped at a view change, after which this may be another incarnation.
     context.writer.report([...edits, mark], undefined);
-    if (edits.length > 0) context.replan(`${node.name} has its attributes back`);
+    if (edits.length > 0) context.replan(`the attributes of ${node.name} were restored`);
   }
 }
 

@@ -139,7 +139,7 @@ export class Planning {
       if (deadlineMs <= nowMs) this.planned(pending.id, undefined, undefined);
     } else if (this.#recheckAtMs !== undefined && this.#recheckAtMs <= nowMs) {
       this.#recheckAtMs = undefined;
-      this.atOnce("a regular check was due");
+      this.atOnce("a periodic recheck was due");
     }
   }
 

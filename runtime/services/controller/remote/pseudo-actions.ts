@@ -21,7 +21,7 @@ export function recordPseudoAction(action: GraphAction, context: ControllerConte
 
   const node = action.node ?? "";
   recordFence(node, context);
-  const text = `${node} is off, because what hosted it has been stopped or fenced`;
+  const text = `${node} is off, because its container, virtual machine or host has been stopped or fenced`;
   context.report({ kind: "fence", code: "fenced", text, severity: "info", node });
 }
 

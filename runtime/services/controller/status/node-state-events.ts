@@ -22,7 +22,7 @@ export function nodeStateEvent(
     restarted: `${name} has restarted; its resources are checked again`,
     unclean:
       formatRebootNeeded(cib, id, name) ??
-      `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, ${next}`,
+      `${name} is lost (${cause ?? "it stopped responding"}). Its resources may still run there, ${next}`,
     down: formatLeft(name, activeResources(cib, `${id}`)),
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";

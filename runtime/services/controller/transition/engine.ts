@@ -388,7 +388,7 @@ export class TransitionEngine {
     if (pending !== undefined) this.#arrivals.ended(pending, failed);
 
     if (pending === undefined) {
-      context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported something new`);
+      context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported a new result`);
     } else if (run !== undefined && pending.transition === run.number) {
       if (failed && !isBugInjected(context.config, "failed-action-confirmed")) {
         run.fail(pending.actionId, isNotifiedFailure(result));

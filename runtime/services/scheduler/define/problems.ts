@@ -62,7 +62,7 @@ export function addressProblems({ id, replicas }: Bundle): Problem[] {
 
 export function foreignSetProblems({ id, foreignReferences, children }: ConfiguredResource): Problem[] {
   const problems = foreignReferences.map((reference) => {
-    const text = `"${id}" borrows "${reference}" by id-ref, which is not in "${id}" itself; Pacemaker 3 ignores such a set, and so it is ignored here. Write the set out in "${id}".`;
+    const text = `"${id}" refers to "${reference}" by id-ref, which is not in "${id}" itself; Pacemaker 3 ignores such a set, and so it is ignored here. Write the set out in "${id}".`;
     return warningIn(id, "reference-elsewhere", text);
   });
   return children.length === 0 ? problems : [...problems, ...flatMap(children, foreignSetProblems)];

@@ -26,7 +26,7 @@ export const ipmilan: AgentAdapter = {
       type: "string",
       choices: PRIVILEGES,
       preset: "administrator",
-      text: "Privilege with which to log in",
+      text: "Privilege level of the session",
     },
     {
       name: "method",
@@ -36,7 +36,7 @@ export const ipmilan: AgentAdapter = {
       preset: "onoff",
       text: "A reboot is always off, then on, so that the power can be read between them",
     },
-    { name: "target", type: "string", text: "Refused: a request cannot be passed on to another controller" },
+    { name: "target", type: "string", text: "Refused: bridging to another controller is not supported" },
     unused("auth", "string", { short: "A" }),
     unused("ipmitool_path"),
     unused("ipmitool_timeout"),
@@ -49,7 +49,7 @@ export const ipmilan: AgentAdapter = {
     if (values.text("target") !== undefined)
       throw new AgentError(
         "unimplemented",
-        "The option target is set: a request cannot be passed on to another controller.",
+        "The option target is set: bridging to another controller is not supported.",
       );
     const address = await resolvedAddress(values, access);
     const privilege = values.text("privlvl")?.toLowerCase();

@@ -23,7 +23,7 @@ export const redfish: AgentAdapter = {
       type: "boolean",
       text: "Trust only certificates that this machine trusts. This is the default",
     },
-    { name: "ssl_insecure", type: "boolean", text: "Trust whatever certificate the device has" },
+    { name: "ssl_insecure", type: "boolean", text: "Do not verify the device's certificate" },
     {
       name: "systems_uri",
       type: "string",

@@ -123,7 +123,7 @@ test("a resource whose parameters were changed is stopped with the old ones, and
   assert.deepEqual(await call("start", "a", old), done);
   assert.equal(
     await stateOf("a", fresh),
-    "failed: It runs as it was started, and file changed since: it has to be restarted.",
+    "failed: It runs with its old configuration, and file changed since: it has to be restarted.",
   );
   assert.deepEqual((await call("monitor", "a", fresh)).outdated, { parameters: old, state: "running" });
   assert.equal(await stateOf("a", { file: `${folder}/old`, text: "x" }), "running", "the default, written out");

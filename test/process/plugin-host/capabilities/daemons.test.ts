@@ -185,7 +185,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     });
     await assert.rejects(
       daemon.start("sh", [], {}).then(() => daemon.stop({ signal: "SIGNAL" })),
-      { code: "not-configured", message: /SIGNAL is not a signal/ },
+      { code: "not-configured", message: /SIGNAL is not a stop signal/ },
     );
     await daemon.stop();
     assert.deepEqual(await daemon.adopt(), { leftBehind: [] });

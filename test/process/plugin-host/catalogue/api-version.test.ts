@@ -37,12 +37,16 @@ test("versions in the table are accepted", () => {
 
 test("a refusal names both versions, and which is too old", () => {
   const refusals = [
-    [1, [3, 2], "Plugin x speaks plugin API 1, which is too old; this Systole speaks 3 and 2."],
-    [4, [3, 2], "Plugin x speaks plugin API 4, which is newer than this release; this Systole speaks 3 and 2."],
-    [0, [1], "Plugin x speaks plugin API 0, which is too old; this Systole speaks 1."],
-    ["3\n", [3, 2], 'Plugin x says "3\\n" for its plugin API, which is not a version; this Systole speaks 3 and 2.'],
-    [undefined, [1], "Plugin x says nothing for its plugin API, which is not a version; this Systole speaks 1."],
-    [-1, [1], "Plugin x says -1 for its plugin API, which is not a version; this Systole speaks 1."],
+    [1, [3, 2], "Plugin x uses plugin API 1, which is too old; this release supports 3 and 2."],
+    [4, [3, 2], "Plugin x uses plugin API 4, which is newer than this release; this release supports 3 and 2."],
+    [0, [1], "Plugin x uses plugin API 0, which is too old; this release supports 1."],
+    [
+      "3\n",
+      [3, 2],
+      'Plugin x declares "3\\n" for its plugin API, which is not a version; this release supports 3 and 2.',
+    ],
+    [undefined, [1], "Plugin x declares nothing for its plugin API, which is not a version; this release supports 1."],
+    [-1, [1], "Plugin x declares -1 for its plugin API, which is not a version; this release supports 1."],
   ] as const;
   for (const [api, apis, text] of refusals) assert.equal(apiProblem("Plugin x", api, apis), text);
 });
@@ -117,11 +121,11 @@ test("a host of API 2 runs plugins of 2 and 1 end to end, and refuses others on 
   assert.deepEqual(problems.map(([, code, text]) => [code, text]).sort(), [
     [
       "plugin-api",
-      `Plugin ./speaks-0.js speaks plugin API 0, which is too old; this Systole speaks 2 and 1. ${remedy}`,
+      `Plugin ./speaks-0.js uses plugin API 0, which is too old; this release supports 2 and 1. ${remedy}`,
     ],
     [
       "plugin-api",
-      `Plugin ./speaks-3.js speaks plugin API 3, which is newer than this release; this Systole speaks 2 and 1. ${remedy}`,
+      `Plugin ./speaks-3.js uses plugin API 3, which is newer than this release; this release supports 2 and 1. ${remedy}`,
     ],
   ]);
 });
@@ -131,11 +135,11 @@ test("a host of API 1 refuses plugins of 0 and 2 when they are added", async (t)
   assert.equal((await host.trust.offer(await bytesOf(1), [])).plugin.api, 1);
   await assert.rejects(
     host.trust.offer(await bytesOf(0), []),
-    /The plugin speaks plugin API 0, which is too old; this Systole speaks 1\./,
+    /The plugin uses plugin API 0, which is too old; this release supports 1\./,
   );
   await assert.rejects(
     host.trust.offer(await bytesOf(2), []),
-    /The plugin speaks plugin API 2, which is newer than this release;/,
+    /The plugin uses plugin API 2, which is newer than this release;/,
   );
 });
 
@@ -153,7 +157,7 @@ test("a node of an older release refuses a plugin that newer nodes locked, and r
   assert.equal(await monitor(newer, 2), "running");
   assert.match(
     await monitor(older, 2),
-    /^Plugin ocf:systole:speaks-2 speaks plugin API 2, which is newer than this release; this Systole speaks 1\./,
+    /^Plugin ocf:systole:speaks-2 uses plugin API 2, which is newer than this release; this release supports 1\./,
   );
 });
 
@@ -167,5 +171,5 @@ test("a process whose handshake has another version than the lock is refused", a
   const edited = applyEdits(empty, result.edits);
   assert.ok(edited.ok);
   newer.trust.lockChanged(edited.cib);
-  assert.match(await monitor(newer, 2), /is refused: it speaks plugin API 2, and 1 was agreed on\./);
+  assert.match(await monitor(newer, 2), /is refused: it uses plugin API 2, and 1 was agreed on\./);
 });

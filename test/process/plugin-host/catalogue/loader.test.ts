@@ -117,7 +117,7 @@ test("a wrong kind and an unknown API version are detected first", async () => {
   const trap = 'get spec() { throw new Error("touched"); }';
   assert.match(
     await problemWith("nothing.ts", "export default 42;"),
-    /^plugin-kind: Plugin \.\/nothing\.ts exports no plugin by default\. Export by default/,
+    /^plugin-kind: Plugin \.\/nothing\.ts has no plugin as its default export\. Export by default/,
   );
   assert.match(
     await problemWith("kind.ts", `export default { kind: "bell", api: 1, ${trap} };`),
@@ -125,7 +125,7 @@ test("a wrong kind and an unknown API version are detected first", async () => {
   );
   assert.match(
     await problemWith("api.ts", `export default { kind: "transport", api: 7, ${trap} };`),
-    /^plugin-api: Plugin \.\/api\.ts speaks plugin API 7, which is newer than this release; this Systole speaks 1\. Use a release/,
+    /^plugin-api: Plugin \.\/api\.ts uses plugin API 7, which is newer than this release; this release supports 1\. Use a release/,
   );
 });
 
@@ -195,7 +195,7 @@ test("a bad manifest names the member", () => {
   assert.equal(problem({ parameters: {} }), "a.ts: parameters must be a Type.Object({ ... }).");
   assert.equal(
     problem({ parameters: { ...parameters, properties: { pcmk_delay: { type: "string" } } } }),
-    "a.ts: parameters.pcmk_delay has a name that belongs to the cluster.",
+    "a.ts: parameters.pcmk_delay has a name that is reserved for the cluster.",
   );
   assert.equal(
     problem({ parameters: { ...parameters, properties: { n: { type: "integer", default: "x" } } } }),
@@ -207,13 +207,10 @@ test("a bad manifest names the member", () => {
     problem({ promotion: { promote: f } }),
     "a.ts: promotion.demote must be a function; promotion needs all of its functions.",
   );
-  assert.equal(
-    problem({ timeouts: { start: "soon" } }),
-    'a.ts: timeouts.start must be a length of time such as "20s".',
-  );
+  assert.equal(problem({ timeouts: { start: "soon" } }), 'a.ts: timeouts.start must be a duration such as "20s".');
   assert.equal(
     strayTimeout(manifest({ timeouts: { monitr: "5s" } })),
-    'The resource-agent a has no function "monitr" that timeouts could be about. Did you mean "monitor"?',
+    'The resource-agent a has a timeout for "monitr", but no such function. Did you mean "monitor"?',
   );
   assert.equal(strayTimeout(manifest({ timeouts: { migrate: "5s", promote: "5s", reload: "5s" } })), undefined);
   assert.equal(problem({ memoryLimitMiB: 1e9 }), "a.ts: memoryLimitMiB must be a whole number from 32 to 4096.");

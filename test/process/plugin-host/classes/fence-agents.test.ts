@@ -106,7 +106,7 @@ test("storage that has lost all registrations fences no node", async () => {
   const others = { ...KNOWN, pcmk_host_map: "n3:plug\\ 3" };
   for (const parameters of [KNOWN, others]) {
     const outcome = await call("fence_disk", "power", parameters);
-    assert.match(outcome.outcome === "error" ? outcome.reason : "", /not that n1, which asks, is let in/);
+    assert.match(outcome.outcome === "error" ? outcome.reason : "", /does not report the calling node n1 as unfenced/);
   }
 });
 

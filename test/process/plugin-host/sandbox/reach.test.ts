@@ -169,7 +169,7 @@ test("a certificate: unknown, by its authority, by its fingerprint, by the wrong
   assert.equal(await resultOf("fetch", { url, pin: fingerprint256.replaceAll(":", "").toLowerCase() }), "secure");
   assert.match(
     await resultOf("fetch", { url, pin: "00".repeat(32) }),
-    /shows a certificate with SHA-256 .*, which is not the one that was given/,
+    /presents a certificate with SHA-256 .*, which does not match the pinned fingerprint/,
   );
 });
 

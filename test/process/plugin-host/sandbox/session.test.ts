@@ -90,7 +90,7 @@ const onCall = (script: string): string =>
 const QUESTION = '{ id: 1, method: "state.get", params: { call: id, arguments: ["k"] } }';
 
 const WRONG: Readonly<Record<string, readonly [script: string, end: RegExp]>> = {
-  "no handshake, garbage": ['raw("hello\\n");', /^wrote a line that is not a message of a guest$/],
+  "no handshake, garbage": ['raw("hello\\n");', /^wrote a line that is not a message of the sandbox protocol$/],
   "another magic": [
     'say({ method: "ready", params: { magic: "me", protocol: 1, runtime: "x" } });',
     /^wrote a line that is not a message/,
@@ -112,15 +112,12 @@ const WRONG: Readonly<Record<string, readonly [script: string, end: RegExp]>> = 
   ],
   "a question for a call that never was": [
     onCall('say({ id: 1, method: "state.get", params: { call: id + 1, arguments: ["k"] } });'),
-    /^asked for a call that was never made/,
+    /^sent a request for an unknown call/,
   ],
-  "a question with a number used before": [
-    onCall(`say(${QUESTION}); say(${QUESTION});`),
-    /^asked with a number that is not new/,
-  ],
+  "a question with a number used before": [onCall(`say(${QUESTION}); say(${QUESTION});`), /^reused a request id/],
   "a method that is none": [
     onCall('say({ id: 1, method: "__proto__", params: { call: id, arguments: [] } });'),
-    /^asked for "__proto__", which there is not$/,
+    /^requested the unknown method "__proto__"$/,
   ],
   "an id of a wrong type": [
     onCall('say({ id: "1", method: "state.get", params: { call: id, arguments: [] } });'),
@@ -142,12 +139,12 @@ const WRONG: Readonly<Record<string, readonly [script: string, end: RegExp]>> = 
   "bytes that are not text": [onCall("process.stdout.write(Buffer.from([255, 254, 0, 10]));"), /not a message/],
   "a log line for a call that never was": [
     onCall('say({ method: "log", params: { call: 99, level: "info", text: "x" } });'),
-    /^wrote to the log for a call that was never made/,
+    /^wrote to the log for an unknown call/,
   ],
   "a level that is none": [onCall('say({ method: "log", params: { level: "fatal", text: "x" } });'), /not a message/],
   "a datagram by a socket that it never had": [
     onCall('say({ method: "udp.send", params: { call: id, socket: 5, bytes: "", address: "::1", port: 9 } });'),
-    /^sent a datagram by a socket that it never had$/,
+    /^sent a datagram on an unknown socket$/,
   ],
   "a pong to no ping": [
     onCall('say({ method: "pong", params: { serial: 1 } });'),

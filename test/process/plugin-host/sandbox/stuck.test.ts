@@ -118,7 +118,7 @@ test("if every stop crashes the plugin, a few processes are tried and then the c
   assert.equal((await perform("start", { parameters })).outcome, "done");
   const outcome = await perform("stop", { parameters });
   assert.equal(outcome.outcome, "unknown");
-  assert.match(outcome.reason ?? "", /used \d+ MiB of memory.*, as 2 before it that were given the same call\.$/);
+  assert.match(outcome.reason ?? "", /used \d+ MiB of memory.* \(attempt 3 of this call\)\.$/);
   assert.equal(logged.filter((line) => line === "a does crash").length, 3);
 });
 

@@ -234,14 +234,14 @@ test("a version with different monitor results does not take over, and the previ
   ]);
   assert.equal(
     proof.text,
-    "the new version does not see what the present one sees: lamp1 (running before, stopped now).",
+    "the new version reports other states than the present one: lamp1 (running before, stopped now).",
   );
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", versionOf(offered, "wrong.ts")));
   assert.deepEqual(await node.monitor(), RUNNING);
   assert.equal(await whichRuns(node), "first");
   await eventually(async () => node.events.some(({ code }) => code === "plugin-unproven"), "it is told");
   const event = node.events.find(({ code }) => code === "plugin-unproven");
-  assert.match(event?.text ?? "", /was not updated on n1: .* The previous version \(first\.ts\) goes on\.$/);
+  assert.match(event?.text ?? "", /was not updated on n1: .* The previous version \(first\.ts\) stays in use\.$/);
   const [verified] = await node.host.trust.verify();
   assert.equal(verified?.good, false);
 });
@@ -266,7 +266,7 @@ test("a node that missed the test of a new bundle reports that once it is locked
   node.cib = edited.cib;
   node.host.trust.lockChanged(node.cib);
   assert.equal(other().length, 1, "at once, before anything is started");
-  assert.match(other()[0] ?? "", /n1 has other bytes \(sha512-.*was not asked when those were proven/);
+  assert.match(other()[0] ?? "", /n1 runs a different version \(sha512-.*has missed its trial/);
   assert.deepEqual(await node.monitor(), RUNNING, "the new bytes do not run");
   await node.host.trust.verify();
   await node.change(rollbackPluginEdits(node.cib, "lamp"));
@@ -300,7 +300,7 @@ test("a shadow monitors for its period and leaves no trace", async (t) => {
     signatures: [],
     shadowMs: 1_500,
   });
-  assert.equal(proof.text, "it starts and sees what the present one sees in 2 rounds.");
+  assert.equal(proof.text, "it starts and reports the same states as the present version in 2 rounds.");
   assert.ok(!existsSync(join(directory, `node-${made - 2}`, "plugins", "state", "lamp1.json")));
   assert.equal(await whichRuns(node), "first");
 });
@@ -315,11 +315,11 @@ test("a node reports a missing bundle, and fetches it from another node", async 
   const missing = node.events.find(({ code }) => code === "plugin-missing");
   assert.match(
     missing?.text ?? "",
-    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bytes sha512-\S+, and this node does not have them\. Bring them here with `systole plugin add PACKAGE`/,
+    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bundle sha512-\S+, and this node does not have it\. Bring them here with `systole plugin add PACKAGE`/,
   );
   there.set(version.sha512, await bundle(SECOND));
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
-  assert.match(JSON.stringify(await node.monitor()), /this node does not have them/, "other bytes are not taken");
+  assert.match(JSON.stringify(await node.monitor()), /this node does not have it/, "other bytes are not taken");
   there.set(version.sha512, bytes);
   await node.change(approvePluginEdits(node.cib, "lamp", version.permissions));
   assert.deepEqual(await node.monitor(), RUNNING);
@@ -448,7 +448,7 @@ test("an entry that does not match its bundle is refused", async (t) => {
     .filter(({ code }) => code === "plugin-lock")
     .map(({ text }) => text.replace(/ See `.*/, ""));
   assert.deepEqual(texts, [
-    "Plugin ocf:systole:lantern is refused: it calls itself lamp.",
+    "Plugin ocf:systole:lantern is refused: its name is lamp.",
     "Plugin stonith:systole:lamp is refused: it is a resource-agent.",
     "Plugin ocf:systole:lamp is refused: it asks for other permissions than were agreed on.",
   ]);
@@ -460,7 +460,7 @@ test("a bundle that is not a plugin is refused when offered", async (t) => {
   await assert.rejects(node.offer(bytes), /The plugin failed while it was loaded: .*I need a database/);
   await assert.rejects(node.offer(Buffer.from("export default {")), /does not parse/);
   await assert.rejects(node.offer(Buffer.from('import "node:fs"; export default 1;')), /imports "node:fs"/);
-  await assert.rejects(node.offer(Buffer.from("export default 1;")), /exports no plugin by default/);
+  await assert.rejects(node.offer(Buffer.from("export default 1;")), /has no plugin as its default export/);
   await assert.rejects(
     node.offer(Buffer.from("export default { kind: 'resource-agent', api: 9, spec: {} };")),
     /API 9, which is newer/,

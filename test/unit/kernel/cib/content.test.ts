@@ -209,7 +209,7 @@ test("a refusal names the character and where it is", () => {
   assert.ok(!refused.ok);
   assert.equal(
     refused.reason,
-    "colour of <crm_config> has a character that a CIB cannot hold (U+001B, at place 1). Remove it.",
+    "colour of <crm_config> has a character that a CIB cannot hold (U+001B, at position 1). Remove it.",
   );
 });
 

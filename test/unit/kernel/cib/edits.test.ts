@@ -39,7 +39,7 @@ test("put makes sections that are missing, but no parent with an id", () => {
   );
   const refused = applyEdits(emptyCib(), [{ edit: "put", parent: WEB, element: set }]);
   assert.ok(!refused.ok && refused.code === "bad-edit");
-  assert.match(refused.reason, /\/cib\/configuration\/resources\/primitive\[@id='web'\] is not there/);
+  assert.match(refused.reason, /\/cib\/configuration\/resources\/primitive\[@id='web'\] does not exist/);
 });
 
 test("set merges and removes attributes, and makes the path", () => {

@@ -72,7 +72,7 @@ test("large changes expire earlier, and an oversized one keeps only its name", (
   grow(log, 1, 1, () => ["x", "y", "z"].map((id) => property(id, third)));
   assert.equal(log.history.at(-1)?.patch, undefined);
   const before = documentAfter(log.document, log.history, log.position.index - 1);
-  assert.match("refused" in before ? before.refused : "", /too long to be remembered/);
+  assert.match("refused" in before ? before.refused : "", /too large for the history/);
   assert.ok("document" in documentAfter(log.document, log.history, log.position.index));
 });
 

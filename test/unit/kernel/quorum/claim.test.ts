@@ -113,10 +113,10 @@ describe("a claim", () => {
 
   it("reports an empty register, foreign content, and an unreachable arbiter", () => {
     const cases: readonly (readonly [ArbiterOutcome, string, RegExp])[] = [
-      [{ outcome: "absent" }, "refused", /is empty: it has lost what it knew/],
-      [{ outcome: "read", text: "hello", tag: "t" }, "refused", /something else is kept there/],
+      [{ outcome: "absent" }, "refused", /is empty: its state is lost/],
+      [{ outcome: "read", text: "hello", tag: "t" }, "refused", /not from a Systole cluster/],
       [read({ ...FREE, register: "r0" }), "refused", /not the one that the cluster has agreed on/],
-      [{ outcome: "error", reason: "ECONNREFUSED." }, "unreachable", /cannot be asked: ECONNREFUSED\./],
+      [{ outcome: "error", reason: "ECONNREFUSED." }, "unreachable", /arbiter failed: ECONNREFUSED\./],
     ];
     for (const [outcome, state, text] of cases) {
       const { claim, answer } = claiming();

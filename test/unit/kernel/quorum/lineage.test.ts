@@ -20,7 +20,7 @@ describe("the arbiter's register", () => {
     assert.equal(refused.granted, false);
     assert.match(
       "reason" in refused ? refused.reason : "",
-      /node 1 went on in primary view 7.*Bring one of these nodes back/s,
+      /node 1 continued in primary view 7.*Bring one of these nodes back/s,
     );
   });
 

@@ -122,7 +122,7 @@ describe("quorum", () => {
     const reported = [...states([1, 2], ALL), ...states([3], ALL, { intact: false })];
     const verdict = evaluateQuorum(config(5), view([1, 2, 3]), reported);
     assert.deepEqual([verdict.quorate, verdict.votes], [false, 2]);
-    assert.match(verdict.reason, /node3 count no vote until caught up/);
+    assert.match(verdict.reason, /node3 cannot vote until resynchronized/);
   });
 
   it("a member that has not reported its state counts no vote", () => {

@@ -108,7 +108,7 @@ describe("deleting a resource", () => {
   });
 
   test("is refused when others depend on it", () => {
-    assert.match(refusal(deleteEdits(CIB, "db")), /Others need "db".*"web" runs with it \(constraint web-with-db\)/);
+    assert.match(refusal(deleteEdits(CIB, "db")), /"db" has dependents.*"web" runs with it \(constraint web-with-db\)/);
     assert.match(refusal(deleteEdits(CIB, "disk")), /"address" after it in the group "site"/);
     assert.match(refusal(deleteEdits(CIB, "spare")), /level 1 of n1 uses it; level 1 of n2 uses it/);
   });

@@ -47,7 +47,7 @@ describe("resource start and stop", () => {
     );
     const again = stopEdits(stopped, "web");
     assert.ok("edits" in again && again.edits.length === 0);
-    assert.match(again.summary, /already meant to be stopped/);
+    assert.match(again.summary, /already disabled/);
     const started = after(stopped, startEdits(stopped, "web"));
     assert.doesNotMatch(section(started, "resources"), /target-role/);
   });
@@ -262,7 +262,7 @@ test("node capacities are stored apart from node attributes", () => {
     section(set, "nodes"),
     /<utilization id="nodes-1-utilization"><nvpair [^>]*name="memory" value="64000"\/>/,
   );
-  assert.match(refusal(nodeAttributeEdits(CIB, "n1", "memory", "64 GB", "capacity")), /"64 GB" is none/);
+  assert.match(refusal(nodeAttributeEdits(CIB, "n1", "memory", "64 GB", "capacity")), /not "64 GB"/);
 });
 
 test("a constraint is removed by its sentence, unless that is ambiguous", () => {

@@ -13,7 +13,7 @@ test("levels are added by node and number, and removed again", () => {
   const second = after(CIB, addLevelEdits(CIB, "N1", "02", ["rack", "bmc", "rack"]));
   const both = after(second, addLevelEdits(second, "n1", "1", ["bmc"]));
   const shown = levelsOf(both).map(({ target, level, devices }) => `${target} ${level} ${devices.join("+")}`);
-  assert.deepEqual(shown, ["n1 1 bmc", "n1 2 rack+bmc", "nodes like n.* 3 rack"]);
+  assert.deepEqual(shown, ["n1 1 bmc", "n1 2 rack+bmc", "nodes matching n.* 3 rack"]);
   const again = addLevelEdits(both, "n1", "1", ["bmc"]);
   assert.ok("edits" in again && again.edits.length === 0);
   assert.match(JSON.stringify(addLevelEdits(both, "n1", "1", ["rack"])), /has a level 1 already: bmc/);

@@ -63,7 +63,7 @@ test("a conflict with a later change refuses the whole undo, with its location",
   assert.match(undone(cib("<n>1</n>".replace("1", "")), cib("<n/><n/>"), cib("<n/><n/><n/>")), /the children of/);
   assert.match(
     undone(cib(A, "", 'admin_epoch="0"'), cib(A, "", 'admin_epoch="1"'), cib(A, "", 'admin_epoch="1"')),
-    /never goes back/,
+    /cannot be lowered/,
   );
 });
 

@@ -119,7 +119,7 @@ test("a missing or wrong value is named with its path", () => {
   const port = good();
   Object.assign(port.nodes[2]?.links[0] ?? {}, { port: 70_000 });
   refused(port, "config-invalid", /"nodes\[2\]\.links\[0\]\.port"/);
-  refused([], "config-invalid", /the whole must be object/);
+  refused([], "config-invalid", /the top level must be object/);
   refused({ ...good(), metrics: { address: "n1", port: 7406 } }, "config-invalid", /"metrics.address" is "n1"/);
   refused(null, "config-invalid", /object/);
 });
@@ -136,7 +136,7 @@ test("contradictions are refused", () => {
   refused(
     changed(0, { links: [{ address: "somewhere", port: 7000 }] }),
     "config-invalid",
-    /"somewhere".*no IP address/,
+    /"somewhere".*not an IP address/,
   );
   const two = [1, 2].map((n) => ({ address: `127.0.1.${n}`, port: 7000 }));
   refused(changed(0, { links: two }), "config-invalid", /same number/);

@@ -32,7 +32,7 @@ test("an existing file is not overwritten", () => {
     () => createKeyFile(join(directory, "missing", "key")),
     refused("key-unwritable", /ENOENT.*\. Create the directory first\.$/),
   );
-  assert.throws(() => createKeyFile(join(path, "key")), refused("key-unwritable", /ENOTDIR.*\. Choose a place /));
+  assert.throws(() => createKeyFile(join(path, "key")), refused("key-unwritable", /ENOTDIR.*\. Choose a directory /));
 });
 
 test("a key that others may read is refused with the remedy", () => {

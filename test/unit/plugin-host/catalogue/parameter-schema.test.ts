@@ -43,7 +43,7 @@ test("a schema that the SDK cannot build is refused with its location", () => {
     problemOf({ a: { type: "string", $ref: "#" } }),
     "parameters.a has $ref, which the SDK does not support",
   );
-  assert.equal(problemOf({ a: { type: "null" } }), "parameters.a has no type that parameters can have");
+  assert.equal(problemOf({ a: { type: "null" } }), "parameters.a has a type that is not supported for parameters");
   assert.equal(problemOf({ a: { type: "string", minLength: "1" } }), "parameters.a.minLength must be a number");
   assert.equal(problemOf({ a: { enum: [{}] } }), "parameters.a allows a value that is not a string, number or boolean");
   assert.equal(problemOf({ a: { anyOf: [] } }), "parameters.a.anyOf must be a list of 1 to 256");

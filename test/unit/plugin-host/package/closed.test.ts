@@ -36,7 +36,7 @@ const OPEN: readonly (readonly [string, RegExp])[] = [
   ['import "node:crypto/../fs";', /imports "node:crypto/],
   ['\n\nexport * from "file:///etc/passwd";', /imports "file:\/\/\/etc\/passwd"; .* \(line 3\)/],
   ['export { default } from "node:fs";', /imports "node:fs"/],
-  ['export default () => import("node:crypto");', /loads something by import\(\)/],
+  ['export default () => import("node:crypto");', /uses a dynamic import\(\)/],
   ["export default (x) => import(x);", /import\(\)/],
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is code that is looked at.
   ["export default `${import('x')}`;", /import\(\)/],
@@ -47,9 +47,9 @@ const OPEN: readonly (readonly [string, RegExp])[] = [
   ["function f(a = import('x')) {}", /import\(\)/],
   ["label: for (;;) { import('x') }", /import\(\)/],
   ["export default import.meta.url;", /uses import\.meta/],
-  ["export default typeof require;", /by require/],
-  ["export default { require };", /by require/],
-  ["globalThis[require('x')];", /by require/],
+  ["export default typeof require;", /uses require/],
+  ["export default { require };", /uses require/],
+  ["globalThis[require('x')];", /uses require/],
   ["//# sourceMappingURL=/etc/passwd\nexport default 1;", /has the comment/],
   ['/// <reference types="/etc/passwd" />\nexport default 1;', /has the comment/],
   ['// @deno-types="/etc/passwd"\nexport default 1;', /has the comment/],
@@ -72,7 +72,7 @@ test("input that is not a module, not text, or too large", async () => {
   await assert.rejects(check("export default {"), /plugin|does not parse as an ES module/);
   await assert.rejects(check("import defer * as x from 'y';"), /does not parse|imports by/);
   await assert.rejects(check("import source x from 'y';"), /does not parse|imports by/);
-  assert.throws(() => refuseOpenBundle(Uint8Array.of(0xff, 0xfe), "Plugin x"), /not text in UTF-8/);
+  assert.throws(() => refuseOpenBundle(Uint8Array.of(0xff, 0xfe), "Plugin x"), /not UTF-8 text/);
   assert.throws(() => refuseOpenBundle(new Uint8Array(MAX_BUNDLE_BYTES + 1), "Plugin x"), /4194304 are allowed/);
   await assert.rejects(
     check(`export default ${"[".repeat(3_000)}${"]".repeat(3_000)};`),

@@ -126,7 +126,7 @@ test("a failure is retried with backoff under the same delivery id, and blocks l
   assert.deepEqual(harness.taken(), ["1", "1", "1"]);
   assert.match(
     harness.recipient.problem ?? "",
-    /^Alerts to ops \(systole:webhook\) do not get through from n1: late\. 2 wait\.$/,
+    /^Alerts to ops \(systole:webhook\) are not delivered from n1: late\. Queued: 2\.$/,
   );
   harness.answer(DONE);
   assert.deepEqual(harness.taken(), ["2"]);
@@ -173,7 +173,7 @@ test("a full queue drops the oldest alerts; the one in flight may still arrive",
   const [event] = harness.events;
   assert.match(
     event?.text ?? "",
-    /^An alert was given up, because ops \(systole:webhook\) did not take it from n1: 256 alerts waited/,
+    /^An alert was dropped, because delivery to ops \(systole:webhook\) failed from n1: its queue of 256 alerts/,
   );
 });
 

@@ -135,7 +135,7 @@ test("a register is set up, tested for compare-and-swap, and then gets a vote un
   assert.equal(harness.register, lineage?.register);
   harness.done();
   assert.deepEqual(harness.events, ["arbiter-votes"]);
-  assert.match(harness.watch.status?.text ?? "", /has a vote; it can be asked from here/);
+  assert.match(harness.watch.status?.text ?? "", /has a vote; it is reachable from this node/);
 });
 
 test("when the node list changes, the register is checked soon, because its vote must be removed first", () => {

@@ -115,7 +115,7 @@ test("the coordinator commits the list of votes and follows the configuration, a
   harness.holdCommits = false;
   harness.view([1, 2, 3, 4, 5]);
   assert.equal(list(), "1:1 2:1 4:1 5:1");
-  assert.ok(harness.events.some((text) => text.includes("votes are changed")));
+  assert.ok(harness.events.some((text) => text.includes("the votes change")));
 });
 
 test("a receipt goes to the incarnation that reported, not to a later one with results of its own", () => {

@@ -220,7 +220,7 @@ test("the progress of a fence and its earlier failures are reported", () => {
   assert.deepEqual(harness.under, ["fencing of n3 by b (try 1 of 2, 60 s left)"]);
   harness.done();
   harness.power("off");
-  assert.equal(harness.outcomes[0]?.record.text, "it is lost. Before that failed a: no route");
+  assert.equal(harness.outcomes[0]?.record.text, "it is lost. Earlier attempts failed: a: no route");
 });
 
 test("by default a third-party agent switches one node at a time, and our own devices all at once", () => {
@@ -231,7 +231,7 @@ test("by default a third-party agent switches one node at a time, and our own de
   };
   const waiting = started("fence_apc");
   assert.deepEqual(waiting.log, ["n1 power setPower off n3"]);
-  assert.match(waiting.under[1] ?? "", /busy with other/);
+  assert.match(waiting.under[1] ?? "", /which is busy/);
   waiting.done();
   waiting.power("off");
   assert.equal(waiting.log.at(-1), "n1 power setPower off n2");
@@ -363,7 +363,7 @@ test("the target never switches itself; a banned node delegates the call; if the
   harness.members(1);
   for (let i = 0; i < 10 && harness.outcomes.length === 0; i++) harness.tick();
   assert.equal(harness.outcomes[0]?.ok, false);
-  assert.match(harness.outcomes[0]?.record.text ?? "", /no node that is here may use power/);
+  assert.match(harness.outcomes[0]?.record.text ?? "", /no online node may use power/);
   const self = new Harness(cib(device("power")));
   self.fence("off", { target: "n1" });
   assert.deepEqual(self.log, ["n2 power setPower off n1"]);
@@ -393,10 +393,7 @@ test("the coordinator never believes an off of itself, since it would not be run
   harness.done();
   harness.power("off");
   assert.equal(harness.outcomes[0]?.ok, false);
-  assert.match(
-    harness.outcomes[0]?.record.text ?? "",
-    /power said that n1 is off, but n1 was still sending heartbeats/,
-  );
+  assert.match(harness.outcomes[0]?.record.text ?? "", /power reported n1 as off, but n1 was still sending heartbeats/);
 });
 
 test("off also covers an incarnation that joined while the device was slow, if it is silent; otherwise it started afterwards", () => {

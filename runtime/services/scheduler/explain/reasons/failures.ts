@@ -71,7 +71,7 @@ export function changeReason({ definitions }: Cluster, { primitive }: Instance, 
   )?.attributes;
   const about = { code: "parameters-changed", resource: primitive.id, ...given({ element: attributes?.["id"] }) };
   const recorded = attributes?.["op-digest"];
-  if (recorded === RESTART_REQUESTED) return { ...about, text: "a restart was asked for" };
+  if (recorded === RESTART_REQUESTED) return { ...about, text: "a restart was requested" };
 
   const parameters = [...filterForDigest(parametersOf(definitions, primitive, fact.node))];
   const digestWithout = (name: string) =>
@@ -81,6 +81,6 @@ export function changeReason({ definitions }: Cluster, { primitive }: Instance, 
 
   const names = fact.changed === "restart" ? [...new Set(attributes?.["op-force-restart"]?.match(/\S+/g))] : [];
   const which =
-    names.length === 0 ? "its parameters have" : `a parameter that it takes only at start (${names.join(", ")}) has`;
+    names.length === 0 ? "its parameters have" : `a parameter that cannot be reloaded (${names.join(", ")}) has`;
   return { ...about, text: `${which} changed since it was started` };
 }

@@ -17,7 +17,7 @@ export function unavailableReason(cluster: Cluster, node: Node, state: Unavailab
 
   switch (state) {
     case "unclean":
-      return reason("node-unclean", `${name} was lost or is broken, and has to be fenced`);
+      return reason("node-unclean", `${name} is unclean, and has to be fenced`);
     case "pending":
       return reason("node-pending", `${name} is still joining the cluster`);
     case "maintenance":
@@ -34,7 +34,7 @@ export function unavailableReason(cluster: Cluster, node: Node, state: Unavailab
 }
 
 function unlinked({ links }: Cluster, node: Node): Reason {
-  const text = `${node.name} is not reached, as its connection is to be stopped`;
+  const text = `${node.name} is unavailable, as its connection is to be stopped`;
   return cause("node-offline", text, { node, resource: links.get(node)?.connection.id });
 }
 
@@ -62,9 +62,9 @@ type Wording = readonly [code: string, text: (node: string, resource: string) =>
 const DISTRUSTS: Readonly<Record<Distrust["kind"], Wording>> = {
   lost: ["node-lost", (node) => `${node} was lost and may still run resources`],
   "manager-lost": ["manager-lost", (node) => `the cluster manager on ${node} no longer answers`],
-  "never-seen": ["node-unseen", (node) => `${node} was never seen, so nobody knows what runs there`],
-  refused: ["node-banned", (node) => `${node} may not be a member of this cluster`],
-  requested: ["requested", (node) => `somebody asked for ${node} to be fenced`],
+  "never-seen": ["node-unseen", (node) => `${node} was never seen, so its state is unknown`],
+  refused: ["node-banned", (node) => `${node} is not allowed to join this cluster`],
+  requested: ["requested", (node) => `fencing of ${node} was requested`],
   "pending-too-long": ["join-timeout", (node) => `${node} did not finish joining in time (node-pending-timeout)`],
   "no-quorum": ["no-quorum", () => "this partition has no quorum (no-quorum-policy fence)"],
   "connection-lost": ["remote-lost", (node) => `the connection to ${node} cannot be restored`],

@@ -52,7 +52,7 @@ export function whyNotHere(question: Question): Reason {
   }
   if (why.kind !== "tie") return cause("other-node", `${chosen.name} was taken first`, { node });
   const { code, text } = TIE_BREAKS[why.rule](chosen);
-  return cause(code, `all is equal, but ${text}`, { node });
+  return cause(code, `the scores are equal, but ${text}`, { node });
 }
 
 /** Never empty. */
@@ -141,7 +141,7 @@ export function whyMoved(question: Question, target: Node): Reason {
     return termReason({ ...question, node: scoreOn(strongest, target) > 0 ? target : source }, strongest);
 
   const hold = `nothing holds it on ${source.name} (resource-stickiness ${instance.primitive.settings.stickiness})`;
-  return cause("equal-node", `${target.name} suits it as well, and ${hold}`, { node: target });
+  return cause("equal-node", `${target.name} is equally suitable, and ${hold}`, { node: target });
 }
 
 /** Why an instance stops on `question.node`, and runs nowhere else. */

@@ -114,7 +114,7 @@ function migrationReason({ id }: Instance, { kind, source, target }: Migration):
 }
 
 function missingReason(tie: Tie): Reason {
-  if (tie.kind !== "ordering") return cause("no-partner", "what it needs is nowhere");
+  if (tie.kind !== "ordering") return cause("no-partner", "a resource that it depends on does not run");
 
   const { first, minimum, origin } = tie.ordering;
   const [{ subject, verb } = tie.ordering.then] = first;
@@ -124,7 +124,7 @@ function missingReason(tie: Tie): Reason {
     const text = `${subject.id} has fewer than ${minimum} instances that could run (order ${origin.constraint})`;
     return cause("dependency-blocked", text, about);
   }
-  const text = `${subject.id} has no instance beside it that it could follow (order ${origin.constraint}, interleaved)`;
+  const text = `${subject.id} has no instance on the same node (order ${origin.constraint}, interleaved)`;
   return cause("no-partner", text, about);
 }
 

@@ -37,7 +37,7 @@ export function locationReason(cluster: Cluster, location: Location, node: Node)
     isSpecific(role) ? ` as ${role}` : "",
     score >= INFINITY ? " (INFINITY)" : isBan || score === 0 ? "" : ` with ${score}`,
     ruleText(cluster, origin, node),
-    expiresInSeconds === undefined ? "" : `, which its dates can change in ${formatRoughDuration(expiresInSeconds)}`,
+    expiresInSeconds === undefined ? "" : `, which a date rule can change in ${formatRoughDuration(expiresInSeconds)}`,
   ];
   const about = { node, score, expiresInSeconds, ...origin };
   return cause(isBan ? "location-ban" : "location", parts.join(""), about);
@@ -65,7 +65,7 @@ function attributesIn({ name, attributes: { attribute }, children }: Element): s
 export function ticketReason({ ticket, role, origin: { constraint } }: TicketDependency): Reason {
   const state = ticket.granted ? "is in standby" : "is not granted to this site";
   const as = isSpecific(role) ? ` as ${role.toLowerCase()}` : "";
-  const text = `ticket ${ticket.id} ${state}, and ticket constraint ${constraint} makes it need that${as}`;
+  const text = `ticket ${ticket.id} ${state}, and ticket constraint ${constraint} requires it${as}`;
   return cause("ticket", text, { ticket: ticket.id, constraint });
 }
 
@@ -75,7 +75,8 @@ function whereText(decisions: Decisions, instances: readonly Instance[], role?: 
   const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
   const assignments = instances.map((instance) => assignmentOf(decisions, instance));
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
-  if (next.length === 0) return isSpecific(role) ? "is nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
+  if (next.length === 0)
+    return isSpecific(role) ? "runs nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
 
   const names = [...new Set(next.map(({ name }) => name))].sort(compareNames);
   const is = next.every((node) => now.includes(node)) ? "is" : "is to be";
@@ -111,7 +112,7 @@ export function dependentReason(why: Extract<Source, { kind: "dependent" }>, nod
   const { id } = colocation?.dependent ?? why.dependent;
   const score = colocation?.score ?? INFINITY;
 
-  const aim = score >= 0 ? "is to be with it" : "is to keep away from it";
+  const aim = score >= 0 ? "is colocated with it" : "has a negative colocation with it";
   const preference = change > 0 === score >= 0 ? "prefers" : "avoids";
   const source = colocation === undefined ? "" : ` (colocation ${colocation.origin.constraint}, ${formatScore(score)})`;
   const text = `${id}, which ${aim}, ${preference} ${node.name}${source}`;

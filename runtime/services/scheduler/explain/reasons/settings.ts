@@ -60,7 +60,7 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
 
   const reasons = [...blockedReasons(cluster, instance), ...optionReasons(cluster, instance)];
   if (reasons.length > 0) return reasons;
-  if (!instance.removed) return [cause("unmanaged", "what it belongs to or runs in is not managed")];
+  if (!instance.removed) return [cause("unmanaged", "its parent, container or host is not managed")];
   const option = "stop-orphan-resources";
   const text = `it is no longer configured, and ${option} is false`;
   return [{ ...propertyReason(cluster, "removed", option, text), resource: instance.id }];
@@ -73,20 +73,20 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
   );
   if (dependency !== undefined) {
     const reason = ticketReason(dependency);
-    return [{ ...reason, text: `${reason.text}, and nothing may be done about it then (loss-policy=freeze)` }];
+    return [{ ...reason, text: `${reason.text}, so it is frozen (loss-policy=freeze)` }];
   }
 
   if (instance.frozen === "multiple-active") {
     // In a group or bundle, one such member blocks all.
     const culprit = [instance, ...instance.row.instances].find(({ active }) => active.length > 1) ?? instance;
     const reason = multipleActiveReason(cluster, culprit);
-    return [culprit === instance ? reason : { ...reason, text: `${culprit.id} beside it: ${reason.text}` }];
+    return [culprit === instance ? reason : { ...reason, text: `it is blocked by ${culprit.id}: ${reason.text}` }];
   }
 
   const failure = instance.frozen === "failed" ? openFailure(instance) : undefined;
   if (failure === undefined) return [];
   const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
-  const text = `${failure.text}, and until that is cleaned up nothing is done with it (on-fail=block; ${cleanup})`;
+  const text = `${failure.text}, and it is blocked until a cleanup (on-fail=block; ${cleanup})`;
   return [{ ...failure, text }];
 }
 

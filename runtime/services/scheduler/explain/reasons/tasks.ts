@@ -47,8 +47,8 @@ export function blockReasons(decisions: Decisions, step: RoleStep | NodeStep): R
 /** Why nothing has to run for a step. */
 export function impliedReason({ implied, node }: RoleStep): Reason {
   if (implied === "migration") return cause("migration", "it is live-migrated", { node });
-  if (implied === "expected") return cause("expected", "it stays where it is meant to be", { node });
-  return cause("fencing", `fencing ${node.name} does that`, { node });
+  if (implied === "expected") return cause("expected", "it stays on its expected node", { node });
+  return cause("fencing", `it is implied by the fencing of ${node.name}`, { node });
 }
 
 function choreReason({ cluster }: Decisions, chore: Chore): Reason | undefined {

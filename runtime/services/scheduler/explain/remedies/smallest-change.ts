@@ -64,7 +64,7 @@ export interface SearchResult {
   readonly none?: Reason;
 }
 
-const NOTHING_KNOWN: Reason = { code: "nothing-known", text: "there is nothing that could be changed for that" };
+const NOTHING_KNOWN: Reason = { code: "nothing-known", text: "no setting affects that" };
 const ENDED: Reason = {
   code: "search-ended",
   text: "the search ended early; ask for this resource and this node alone",
@@ -152,5 +152,5 @@ function remainingObstacle({ cib, resource, node, goal, schedule }: ChangeSearch
   const what = `all ${candidates.length} candidate changes together do not suffice`;
   const left = blocked ?? excluded;
   if (left === undefined) return { code: "nothing-helps", text: what };
-  return { ...left, code: "nothing-helps", text: `${what}, because still ${left.text}` };
+  return { ...left, code: "nothing-helps", text: `${what}: even then, ${left.text}` };
 }

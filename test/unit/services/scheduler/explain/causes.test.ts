@@ -32,7 +32,7 @@ test("changed parameters cause a restart, and the candidates are named", () => {
     [`start n1: ${unnamed}`, `stop n1: ${unnamed}`],
   );
   const list = `${other} op-force-restart=" port " op-restart-digest="11111111111111111111111111111111"`;
-  const named = "parameters-changed: a parameter that it takes only at start (port) has changed since it was started";
+  const named = "parameters-changed: a parameter that cannot be reloaded (port) has changed since it was started";
   assert.deepEqual(
     causesOf(WEB, (xml) => xml.replace(digest, list)),
     [`start n1: ${named}`, `stop n1: ${named}`],
