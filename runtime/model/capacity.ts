@@ -22,7 +22,7 @@ const MEASURED: Size = { primitives: 10_000, bytes: 32 * 1024 * 1024 };
 const LIMIT: Size = { primitives: CIB_LIMITS.resources, bytes: MAX_CIB_BYTES };
 /** A probe or start on one node, plus a monitor. */
 const HISTORY_BYTES = 700;
-/** Resources times nodes. */
+/** Resources times nodes. A smaller plan is finished before the planner thread has its copy of the CIB. */
 const LARGE_FROM = 1_200;
 
 /** Undefined unless the change adds resources, and leads to more than `size` allows. */

@@ -1,4 +1,4 @@
-// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in docs/internals/unfenced.md.
+// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in docs/internals/quorum.md.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";

@@ -6,7 +6,7 @@
 // - one of its members has adopted that primary view or a later one, or
 // - one of its members belongs to the registered half and has not adopted that view, which thus can never be established; then the
 //   register's previous state (`base`) counts.
-// The full argument is in docs/internals/arbiter.md.
+// The full argument is in docs/internals/quorum.md.
 
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
