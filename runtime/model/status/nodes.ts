@@ -131,10 +131,10 @@ function deriveState(
     if (written.state === "online" || written.state === "shutting-down") return written;
     const hasRestarted = Number(nodeState?.attributes[INCARNATION]) < member.incarnation;
     if (written.state === "unclean" && hasRestarted) {
-      const reason = "it has restarted after a failure, and has to be fenced before it can take part";
+      const reason = "it has restarted after a failure, and has to be fenced before it can run resources";
       return { state: "pending", reason, restartedUnclean: true };
     }
-    return { state: "pending", reason: "it is a member, but does not take part yet" };
+    return { state: "pending", reason: "it is a member, but is still joining" };
   }
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
@@ -167,6 +167,6 @@ function recordedState(
   }
   if (!fencingEnabled) return member && isDaemonUp ? { state: "pending" } : { state: "offline" };
   if (!member) return { state: "unclean", reason: "it is no longer part of the cluster and not confirmed off" };
-  if (!isDaemonUp) return { state: "unclean", reason: "its Systole process is no longer there" };
+  if (!isDaemonUp) return { state: "unclean", reason: "its Systole process has exited" };
   return { state: "pending", reason: "it has not joined yet" };
 }

@@ -139,7 +139,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   },
   "promoted-max": ({ cluster, instance, service: { id, pool } }) => {
     const count = pool?.promotedMax === 1 ? "one promoted instance" : `${pool?.promotedMax} promoted instances`;
-    const reason = cause("promoted-max", `${id} is to have ${count} and has that elsewhere`, { resource: id });
+    const reason = cause("promoted-max", `${id} already has ${count} elsewhere (promoted-max)`, { resource: id });
     return withElement(reason, metaOrigin(cluster, instance, "promoted-max").element);
   },
   "promoted-per-node-limit": ({ service: { id, pool }, node }) => {
@@ -217,7 +217,7 @@ function capacityReason({ decisions, instance, node }: Context, { instances }: O
     const [needed, left] = [sum(instances, name), (node.capacity.get(name) ?? 0) - sum(earlier, name)];
     return needed > left ? `${name} ${needed} needed, ${left} left` : [];
   });
-  const subject = instances.length === 1 ? "it" : "it and what goes with it";
+  const subject = instances.length === 1 ? "it" : "it and its colocated resources";
   const amounts = shortages.length === 0 ? "" : ` (${shortages.join("; ")})`;
   return cause("utilization", `${node.name} has too little capacity for ${subject}${amounts}`, { node });
 }
@@ -234,7 +234,9 @@ function tieReason({ decisions, cluster, instance, node }: Context, { rule }: Of
   const own = assignmentOf(decisions, instance);
   const rivals = cluster.nodes.filter((other) => other !== node && scoreOn(own, other) === scoreOn(own, node));
   const { code, text } = TIE_BREAKS[rule](node);
-  return cause(code, `${rivals.map(({ name }) => name).join(" and ")} would do as well, but ${text}`, { node });
+  return cause(code, `${rivals.map(({ name }) => name).join(" and ")} would be equally suitable, but ${text}`, {
+    node,
+  });
 }
 
 function promotionScoreReason(cluster: Cluster, { primitive, service }: Instance, node: Node, score?: number): Reason {
@@ -256,13 +258,13 @@ function discoveryReason({ cluster, service }: Context): Reason {
 }
 
 function bundleReason({ cluster, instance: { primitive }, service, node, score }: Context): Reason {
-  if (score > 0) return cause("bundle", `it belongs into the containers of ${service.id}`, { resource: service.id });
+  if (score > 0) return cause("bundle", `it runs in the containers of ${service.id}`, { resource: service.id });
 
   const bundle = cluster.links.get(node)?.connection.service;
   if (bundle?.definition.kind !== "bundle")
-    return cause("container", `it runs inside of ${service.id} only`, { node, resource: service.id });
+    return cause("container", `it runs only inside ${service.id}`, { node, resource: service.id });
 
   const isContent = bundle === service && primitive.implicit === undefined;
-  const rest = isContent ? "and it belongs elsewhere in that" : "where only what belongs to that runs";
-  return cause("bundle-node", `${node.name} is inside of ${bundle.id}, ${rest}`, { node, resource: bundle.id });
+  const rest = isContent ? "and it belongs to another replica" : "which runs only its own resource";
+  return cause("bundle-node", `${node.name} is inside ${bundle.id}, ${rest}`, { node, resource: bundle.id });
 }
