@@ -40,6 +40,7 @@ export function releaseMissing(...names: readonly ReleaseName[]): string | false
   return absent.length > 0 && `missing: the git history with ${absent.join(", ")} (git fetch --unshallow)`;
 }
 
+/** These are the steps of release 0.1. Later ones need their development dependencies, and `npm run build`. */
 function build(commit: string, tree: string): void {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd: tree, stdio: "pipe" });
 

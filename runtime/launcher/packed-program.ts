@@ -18,7 +18,7 @@ interface Exports {
   readonly finished?: Promise<void>;
 }
 
-/** runtime/build-packs.mjs wraps each chunk in such a function. */
+/** runtime/packaging/build/packs.mjs wraps each chunk in such a function. */
 type Chunk = (module: { exports: Exports }, require: (name: string) => unknown, importMeta: { url: string }) => void;
 
 export class PackedProgram {

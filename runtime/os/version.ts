@@ -1,4 +1,4 @@
-// The version of this program. Its source is package.json; the build adds the commit (runtime/build-version.mjs).
+// The version of this program. Its source is package.json; the build adds the commit (runtime/packaging/build/version.mjs).
 
 import { readFileSync } from "node:fs";
 

@@ -1,4 +1,4 @@
-// The table of tools. runtime/build.mjs creates an executable for each file in programs/.
+// The table of tools. runtime/packaging/build/main.mjs creates an executable for each file in programs/.
 
 import { type Tool, unknownTool } from "./tool.ts";
 

@@ -1,73 +1,71 @@
-// Lists the bundled npm packages, and collects their licences into one text.
+// Collects the licences of third-party software: of the libraries in the bundles, and of all that the Debian package and the RPM contain.
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { NODE_VERSION } from "./node-release.ts";
-import { downloadPackage } from "./npm-download.ts";
 
-/** A runtime dependency. */
-export interface Package {
+/** The file in dist/ with the licences of the bundled libraries. */
+export const BUNDLED_LICENCES = "third-party-licences.txt";
+
+interface Manifest {
   readonly name: string;
-  /** Relative to the project's root. */
-  readonly path: string;
-  /** Where its files are on this machine. */
-  readonly directory: string;
   readonly version: string;
-  readonly licence: string;
-}
-
-interface Locked {
-  readonly version?: string;
   readonly license?: string;
-  readonly dev?: boolean;
-  readonly integrity?: string;
-  readonly cpu?: readonly string[];
-  readonly os?: readonly string[];
+  readonly author?: string | { readonly name: string };
 }
 
 /** Platform packages have no licence file; their parent package has it. */
 const BELONGS_TO: Readonly<Record<string, string>> = { "@deno": "deno", "@esbuild": "esbuild", "@koromix": "koffi" };
 
-/** Packages that bundle others, and the file that lists those licences. */
-const THIRD_PARTIES: Readonly<Record<string, string>> = { zx: "build/3rd-party-licenses" };
+/** Also in subdirectories, and zx's list: a package may contain the code of others. */
+const LEGAL_FILE = /(^|\/)(licen[cs]e|copying|notice|3rd-party-licenses)(-\w+)?(\.md|\.txt)?$/i;
 
-/** The packages of the lock file for Linux on this processor, without development dependencies. Those that npm has left out here are fetched. */
-export async function packages(root: string, arch: string): Promise<readonly Package[]> {
-  const lock: { readonly packages: Readonly<Record<string, Locked>> } = JSON.parse(
-    readFileSync(join(root, "package-lock.json"), "utf8"),
+const PACKAGE_DIRECTORY = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/;
+
+function section(title: string, text: string): string {
+  const rule = "=".repeat(78);
+  return `${rule}\n${title}\n${rule}\n\n${text}\n`;
+}
+
+function legalTexts(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((file) => LEGAL_FILE.test(file) && !file.startsWith("node_modules/"))
+    .sort()
+    .map((file) => readFileSync(join(directory, file), "utf8").trim());
+}
+
+function packageSection(root: string, directory: string): string {
+  const { name, version, license, author }: Manifest = JSON.parse(
+    readFileSync(join(directory, "package.json"), "utf8"),
   );
+  if (license === undefined) throw new Error(`${name} ${version} declares no licence, so it cannot be distributed.`);
 
-  const found: Package[] = [];
-  for (const [path, locked] of Object.entries(lock.packages)) {
-    const { version = "", license = "unknown", dev, integrity, cpu = [arch], os = ["linux"] } = locked;
-    if (path === "" || dev === true || !cpu.includes(arch) || !os.includes("linux")) continue;
-
-    const name = path.slice(path.lastIndexOf("node_modules/") + "node_modules/".length);
-    const installed = join(root, path);
-    const directory = existsSync(installed) ? installed : await downloadPackage({ name, version, integrity });
-    found.push({ name, path, directory, version, licence: license });
-  }
-  return found;
+  const owner = BELONGS_TO[name.split("/")[0] ?? ""];
+  const texts = legalTexts(owner === undefined ? directory : join(root, "node_modules", owner));
+  const credit = author === undefined ? "" : ` Its author is ${typeof author === "string" ? author : author.name}.`;
+  const declaration = `The package declares the licence ${license}, and has no licence text.${credit}`;
+  return section(`${name} ${version}: ${license}`, texts.join("\n\n") || declaration);
 }
 
-function licenceIn(directory: string): string | undefined {
-  const name = readdirSync(directory).find((file) => /^(licen[cs]e|copying)/i.test(file));
-  return name === undefined ? undefined : readFileSync(join(directory, name), "utf8").trim();
+/** `files`: the absolute paths of the bundler's inputs. */
+export function bundledLicences(root: string, files: readonly string[]): string {
+  const directories = new Set(files.flatMap((file) => PACKAGE_DIRECTORY.exec(file)?.[0] ?? []));
+  // The project itself may lie in the node_modules of another.
+  directories.delete(root);
+
+  const sections = [...directories].sort().map((directory) => packageSection(root, directory));
+  return ["Libraries that are bundled into Systole, with their licences.\n", ...sections].join("\n");
 }
 
-export function licences(root: string, bundled: readonly Package[], nodeLicence: string): string {
-  const part = (title: string, text: string) => `${"=".repeat(78)}\n${title}\n${"=".repeat(78)}\n\n${text}\n`;
-  const node = part(`Node.js ${NODE_VERSION}`, nodeLicence.trim());
-  const others = bundled.map(({ name, directory, version, licence }) => {
-    const [scope = ""] = name.split("/");
-    const owner = BELONGS_TO[scope];
-    const text = licenceIn(owner === undefined ? directory : join(root, "node_modules", owner));
-    const list = THIRD_PARTIES[name];
-    const included = list === undefined ? "" : `\n\n${readFileSync(join(directory, list), "utf8").trim()}`;
-    return part(
-      `${name} ${version}: ${licence}`,
-      (text ?? `The package declares the licence ${licence}, and has no licence text.`) + included,
-    );
-  });
-  return ["Third-party software in this package, with its licences.\n", node, ...others].join("\n");
+/** `directories`: those of the npm packages that are installed beside the program. */
+export function packageLicences(
+  root: string,
+  directories: readonly string[],
+  node: { readonly version: string; readonly licence: string },
+): string {
+  return [
+    "Third-party software in this package, with its licences.\n",
+    section(`Node.js ${node.version}`, node.licence.trim()),
+    ...directories.map((directory) => packageSection(root, directory)),
+    readFileSync(join(root, "dist", BUNDLED_LICENCES), "utf8"),
+  ].join("\n");
 }

@@ -12,8 +12,9 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { $ } from "zx/core";
 import { type Architecture, emulatorOf } from "./architectures.ts";
-import { licences, type Package, packages } from "./licences.ts";
-import { type NodeRelease, nodeRelease } from "./node-release.ts";
+import { type Dependency, dependencies } from "./dependencies.ts";
+import { packageLicences } from "./licences.ts";
+import { NODE_VERSION, type NodeRelease, nodeRelease } from "./node-release.ts";
 import { filesBelow, put } from "./tree.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -72,10 +73,10 @@ async function putManual(tree: string): Promise<void> {
   rmSync(directory, { recursive: true });
 }
 
-async function putRelease(release: string, node: NodeRelease, bundled: readonly Package[]): Promise<void> {
+async function putRelease(release: string, node: NodeRelease, packages: readonly Dependency[]): Promise<void> {
   mkdirSync(release, { recursive: true });
   await $`cp -a --parents ${PROGRAM} ${release}`;
-  for (const { directory, path } of bundled) {
+  for (const { directory, path } of packages) {
     mkdirSync(dirname(join(release, path)), { recursive: true });
     await $`cp -aT ${directory} ${join(release, path)}`;
   }
@@ -101,10 +102,10 @@ async function putCaches(release: string, architecture: Architecture): Promise<v
 }
 
 export async function putProgram(tree: string, architecture: Architecture, hasCaches: boolean): Promise<void> {
-  const bundled = (await packages(ROOT, architecture.node)).filter(({ name }) => name !== DUPLICATE_PACKAGE);
+  const packages = (await dependencies(ROOT, architecture.node)).filter(({ name }) => name !== DUPLICATE_PACKAGE);
   const node = await nodeRelease(architecture.node);
   const release = join(tree, "usr/lib/systole/release");
-  await putRelease(release, node, bundled);
+  await putRelease(release, node, packages);
   if (hasCaches) await putCaches(release, architecture);
 
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
@@ -120,6 +121,10 @@ export async function putProgram(tree: string, architecture: Architecture, hasCa
   await putManual(tree);
   put(tree, "usr/share/doc/systole/copyright", join(OWN, "debian/copyright"));
   put(tree, "usr/share/doc/systole/NOTICE", join(ROOT, "NOTICE"));
-  const notices = licences(ROOT, bundled, readFileSync(node.licence, "utf8"));
+  const directories = packages.map(({ directory }) => directory);
+  const notices = packageLicences(ROOT, directories, {
+    version: NODE_VERSION,
+    licence: readFileSync(node.licence, "utf8"),
+  });
   put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });
 }

@@ -14,7 +14,8 @@ function build(commit: string, directory: string): string {
   execFileSync("git", ["archive", "--output", archive, commit], { cwd: PROJECT });
   execFileSync("tar", ["-xf", archive], { cwd: directory });
   symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-  execFileSync(process.execPath, ["runtime/build.mjs"], { cwd: directory });
+  // The path of the build script differs between commits.
+  execFileSync("npm", ["run", "build", "--prefix", directory], { cwd: directory });
   return join(directory, "dist/systole.mjs");
 }
 

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { basename, dirname, join } from "node:path";
-import { workingExports, workingZxExports } from "../../runtime/build-sandbox-surface.ts";
+import { workingExports, workingZxExports } from "../../runtime/packaging/build/sandbox-surface.ts";
 import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/plugin-host/package/standard-modules.ts";
 import { KEPT, WEB_GLOBALS } from "../../runtime/plugin-host/sandbox/guest/lockdown.ts";
 import { ROOT } from "./pages.ts";

@@ -59,12 +59,12 @@ before(async () => {
 });
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-test("the package contains the runtime and NOTICE, but no tests or sources", { skip }, () => {
+test("the package contains the runtime and all licences, but no tests or sources", { skip }, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
   assert.ok(files.length < 1_500, `${files.length} files`);
-  for (const file of ["NOTICE", "LICENSE"])
+  for (const file of ["NOTICE", "LICENSE", "dist/third-party-licences.txt"])
     assert.deepEqual(readFileSync(join(here, "node_modules/systole", file)), readFileSync(join(ROOT, file)));
 });
 

@@ -12,7 +12,7 @@ const GIT = "git -c user.name=test -c user.email=test@example.invalid";
 const skip = !existsSync(join(ROOT, ".git")) && "missing: a git checkout";
 
 function recordedVersion(tree: string): string {
-  const script = `import { versionOf, writeVersion } from "./runtime/build-version.mjs";
+  const script = `import { versionOf, writeVersion } from "./runtime/packaging/build/version.mjs";
     writeVersion(".", versionOf(".", ["runtime", "package.json"]));`;
   execFileSync(process.execPath, ["--input-type=module", "--eval", script], { cwd: tree });
   return readFileSync(join(tree, "version"), "utf8").trim();
@@ -25,7 +25,8 @@ test("a build records the commit of its sources, and never that of an enclosing 
   const sh = (script: string) => execFileSync("sh", ["-ec", script], { cwd: tree, env, encoding: "utf8" });
   const commit = () => sh(`git add .; ${GIT} commit --quiet --message change; git rev-parse HEAD`).slice(0, 7);
 
-  for (const file of [".gitattributes", "runtime/build-version.mjs"]) cpSync(join(ROOT, file), join(tree, file));
+  for (const file of [".gitattributes", "runtime/packaging/build/version.mjs"])
+    cpSync(join(ROOT, file), join(tree, file));
   writeFileSync(join(tree, "package.json"), '{ "version": "1.2.3" }');
   sh("git init --quiet");
   const first = commit();

@@ -39,7 +39,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   sdk: ["sdk"],
   plugins: ["sdk", "plugins"],
   templates: ["sdk", "config", "testing", "templates"],
-  packaging: ["packaging"],
+  // The types of the sandbox are derived from the tables of the plugin bundler.
+  packaging: ["plugin-host", "packaging"],
   launcher: ["launcher"],
   config: ["config"],
   sim: ["kernel", "model", "services", "sim"],

@@ -84,8 +84,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-const BUILD_SCRIPT = /^runtime\/(build|prepare)/;
-const nodeSources = sources.filter(({ path }) => NODE_LAYERS.has(layer(path)) && !BUILD_SCRIPT.test(path));
+const nodeSources = sources.filter(({ path }) => NODE_LAYERS.has(layer(path)));
 
 function isSynchronous({ text, imports }: Source): boolean {
   const uses = (module: RegExp) => imports.some(({ specifier, typeOnly }) => !typeOnly && module.test(specifier));

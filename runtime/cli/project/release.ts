@@ -43,7 +43,7 @@ export function jsonText(content: unknown): string {
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 
-/** A release that was built without the TypeScript compiler has no types. */
+/** A checkout that runs from source has no types until it is built. */
 export function typesWarning(): string | undefined {
   if (existsSync(join(RELEASE_ROOT, "dist/types"))) return undefined;
   return `This build of Systole has no types, so "npm run types" will fail. Run "npm ci && rm -r dist && npm run build" in ${RELEASE_ROOT}, then "systole vendor" in the project.`;

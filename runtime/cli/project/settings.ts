@@ -29,7 +29,7 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
-/** These replace Node's types, also for libraries that import them; see runtime/build-sandbox-types.ts. */
+/** These replace Node's types, also for libraries that import them; see runtime/packaging/build/sandbox-types.ts. */
 const SANDBOX_TYPES = "./node_modules/systole/dist/types/sandbox";
 const SANDBOX_CONFIGS = {
   "tsconfig.json": {

@@ -18,7 +18,7 @@ export function sdkModule(): Promise<string> {
   return releaseModule("sdk/mod.ts", "sdk.mjs");
 }
 
-/** With the settings of runtime/build.mjs. */
+/** With the settings of runtime/packaging/build/main.mjs. */
 async function fromSource(source: string): Promise<string> {
   const esbuild = await import("esbuild");
   const result = await esbuild.build({

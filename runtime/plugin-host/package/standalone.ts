@@ -21,7 +21,7 @@ async function textOf(program: keyof typeof PROGRAMS): Promise<string> {
   if (!FROM_SOURCE) return await readFile(releaseFile("", `${program}.js`), "utf8");
   const esbuild = await import("esbuild");
   const root = fileURLToPath(new URL("../../../", import.meta.url));
-  // With the settings of runtime/build.mjs.
+  // With the settings of runtime/packaging/build/main.mjs.
   const result = await esbuild.build({
     entryPoints: [`runtime/standalone/${program}/main.ts`],
     absWorkingDir: root,

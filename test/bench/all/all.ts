@@ -100,7 +100,7 @@ export async function benchAll(args: readonly string[]): Promise<void> {
   if (lacking) throw new Error(`The benchmarks cannot run: ${lacking}.`);
   const { program: shippedNode } = await nodeRelease();
   // Does nothing if the build is current.
-  execFileSync(process.execPath, ["runtime/build.mjs"], { cwd: PROJECT, stdio: "inherit" });
+  execFileSync(process.execPath, ["runtime/packaging/build/main.mjs"], { cwd: PROJECT, stdio: "inherit" });
   const busy = await machineBusy(values.busy ? 1 : IDLE_WAIT_SECONDS);
   if (busy && !values.busy) throw new Error(`The machine is not idle: ${busy}. Stop other work, or add --busy.`);
 

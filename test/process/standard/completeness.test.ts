@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { builtinModules } from "node:module";
 import { test } from "node:test";
-import { workingExports } from "../../../runtime/build-sandbox-surface.ts";
+import { workingExports } from "../../../runtime/packaging/build/sandbox-surface.ts";
 import { type Declarations, fieldsOf, methodsOf, optionsOf, readDeclarations } from "./exposed.ts";
 import { MODULES } from "./snippets/modules.ts";
 

@@ -1,22 +1,73 @@
-// A package includes the licence of everything that it bundles.
+// The build and the packages include the licence of everything that they contain.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { licences, packages } from "../../../runtime/packaging/licences.ts";
+import { dependencies } from "../../../runtime/packaging/dependencies.ts";
+import { BUNDLED_LICENCES, packageLicences } from "../../../runtime/packaging/licences.ts";
 import { ROOT } from "../../docs/pages.ts";
 
-test("every bundled component is listed with its licence", async () => {
-  const brought = await packages(ROOT, process.arch);
-  const text = licences(ROOT, brought, "The licence of Node.js");
-  assert.ok(brought.length > 20);
-  assert.ok(!brought.some(({ name }) => name === "typescript"), "what only developers need stays out");
-  for (const { name, version } of brought) assert.ok(text.includes(`\n${name} ${version}: `), name);
-  assert.match(text, /\nNode\.js \d[\s\S]+The licence of Node\.js[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
-  assert.match(text, /\nzx [\s\S]+\nchalk@/, "also what is compiled into zx");
+/** The package names that `pattern` captures in the files below `directory` whose paths match `files`. */
+function packagesIn(directory: string, files: RegExp, pattern: RegExp): string[] {
+  const names = readdirSync(join(ROOT, directory), { recursive: true, encoding: "utf8" })
+    .filter((file) => files.test(file))
+    .flatMap((file) => [...readFileSync(join(ROOT, directory, file), "utf8").matchAll(pattern)])
+    .flatMap(([, name]) => name ?? []);
+  return [...new Set(names)].filter((name) => name !== "systole").sort();
+}
+
+const IMPORT = /^(?:import|export|\})[^"\n]* from "((?:@[\w-]+\/)?[\w-]+)["/]/gm;
+const SOURCE_PATH = /node_modules\/((?:@[\w-]+\/)?\w[\w.-]*)\//g;
+
+function unlisted(names: readonly string[], text: string): string[] {
+  return names.filter((name) => !text.includes(`=\n${name} `));
+}
+
+function bundledText(): string {
+  return readFileSync(join(ROOT, "dist", BUNDLED_LICENCES), "utf8");
+}
+
+test("the build lists the licence of every bundled library", () => {
+  // Neither comes from the bundler's metafiles. Only the first has indirect dependencies, and only the second covers the console.
+  const mapped = packagesIn("dist", /\.map$/, SOURCE_PATH);
+  const imported = packagesIn("runtime", /^(?!packaging\/).*\.tsx?$/, IMPORT).filter((name) => name !== "esbuild");
+  assert.ok(mapped.includes("sonic-boom") && imported.includes("preact"));
+
+  const text = bundledText();
+
+  assert.deepEqual(unlisted([...mapped, ...imported], text), []);
+  assert.match(text, /\npreact \S+: MIT\n=+\n\n[^=]+Permission is hereby granted/);
+  assert.match(text, /\nundici [^=]+=+[^=]+Ethan Arrowood/, "also a licence in a subdirectory");
   const bare = text.match(/declares the licence .+, and has no licence text/g) ?? [];
   assert.ok(bare.length <= 2, "few authors leave the text out");
+});
+
+test("a package lists the licences of Node.js, the dependencies and the bundled libraries", async () => {
+  const installed = await dependencies(ROOT, process.arch);
+  const names = installed.map(({ name }) => name);
+  const directories = installed.map(({ directory }) => directory);
+
+  const text = packageLicences(ROOT, directories, { version: "24.0.0", licence: "The licence of Node.js" });
+
+  assert.ok(names.includes("esbuild") && !names.includes("typescript") && !names.includes("commander"));
+  assert.deepEqual(unlisted(names, text), []);
+  assert.ok(text.includes(bundledText()));
+  assert.match(text, /\nNode\.js 24[\s\S]+The licence of Node\.js[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
+  assert.match(text, /\nzx [\s\S]+\nchalk@/, "also what is compiled into zx");
+});
+
+test("the shipped modules and type declarations import no development dependency", async () => {
+  const installed = (await dependencies(ROOT, process.arch)).map(({ name }) => name);
+
+  // The types of the sandbox are copies of other packages' declarations.
+  const imported = packagesIn("dist", /^(?!types\/sandbox\/).*\.(mjs|ts)$/, IMPORT);
+
+  assert.ok(imported.includes("typebox"));
+  assert.deepEqual(
+    imported.filter((name) => !installed.includes(name)),
+    [],
+  );
 });
 
 test("NOTICE names no file that was moved or deleted", () => {

@@ -3,13 +3,14 @@
 // To prepare a clone, npm runs `npm install` in it, and that process inherits --global. So it installs none of the build's tools, and it
 // replaces the destination by a link to the temporary clone. This script repairs both. `bundleDependencies` in package.json belongs to the
 // repair: npm unpacks such a package before its dependencies, so nothing is being written to the destination meanwhile.
+// That is the only reason why acorn, which the build bundles, is not a development dependency.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const ROOT = realpathSync(join(dirname(fileURLToPath(import.meta.url)), ".."));
+const ROOT = realpathSync(join(dirname(fileURLToPath(import.meta.url)), "../../.."));
 const { env } = process;
 const isGlobal = env.npm_config_global === "true" || env.npm_config_location === "global";
 
@@ -38,4 +39,4 @@ if (!existsSync(join(ROOT, "node_modules/esbuild")) && isGlobal) {
   );
   process.exit(1);
 }
-await import("./build.mjs");
+await import("./main.mjs");

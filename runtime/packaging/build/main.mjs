@@ -15,14 +15,14 @@ import {
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
 import { tsImport } from "tsx/esm/api";
-import { buildConsole } from "./build-console.mjs";
-import { makeCaches, packProgram, precompiledResponses } from "./build-packs.mjs";
-import { writeTypes } from "./build-types.mjs";
-import { versionOf, writeVersion } from "./build-version.mjs";
+import { build, bundledFiles } from "./bundler.mjs";
+import { buildConsole } from "./console.mjs";
+import { makeCaches, packProgram, precompiledResponses } from "./packs.mjs";
+import { findCompiler, writeTypes } from "./types.mjs";
+import { versionOf, writeVersion } from "./version.mjs";
 
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
+const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../../..");
 const DIST = join(ROOT, "dist");
 /** The staging directory. It is renamed into place when complete, so nobody sees a partial build. */
 const FRESH = join(ROOT, `dist.${process.pid}`);
@@ -120,8 +120,14 @@ async function writeTools() {
 
 /** Lets a node list and describe the bundled plugins without starting them. */
 async function writeSummaries() {
-  const { writeSummary } = await tsImport("./plugin-host/catalogue/bundled.ts", import.meta.url);
+  const { writeSummary } = await tsImport("../../plugin-host/catalogue/bundled.ts", import.meta.url);
   for (const name of Object.keys(pluginEntries())) await writeSummary(join(FRESH, `${name}.mjs`));
+}
+
+/** Call it after the last bundle. */
+async function writeLicences() {
+  const { BUNDLED_LICENCES, bundledLicences } = await tsImport("../licences.ts", import.meta.url);
+  writeFileSync(join(FRESH, BUNDLED_LICENCES), bundledLicences(ROOT, bundledFiles()));
 }
 
 /** Writes a pack with these entry points, and a launcher for each. */
@@ -152,6 +158,7 @@ const changed = Math.max(...SOURCES.map((source) => newest(join(ROOT, source))))
 const version = versionOf(ROOT, SOURCES);
 if (changed < built) writeVersion(DIST, version);
 else {
+  const compiler = findCompiler();
   const programs = {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
@@ -216,7 +223,8 @@ else {
     };
     // Split, so that they share the test kits and their state.
     await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false });
-    writeTypes(ROOT, join(FRESH, "types"));
+    await writeLicences();
+    writeTypes(compiler, ROOT, join(FRESH, "types"));
     makeCaches(ROOT, FRESH);
     // Stamped with the start time, so a change during the build triggers the next one.
     const stamp = join(FRESH, basename(STAMP));

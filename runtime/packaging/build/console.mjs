@@ -1,7 +1,7 @@
 // Builds the web console's page into one script and one style sheet, so that a report can embed both.
 
 import { join } from "node:path";
-import { build } from "esbuild";
+import { build } from "./bundler.mjs";
 
 export async function buildConsole(root, outdir) {
   await build({

@@ -5,7 +5,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } fro
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { type Node, parseSync } from "oxc-parser";
-import { isGlobal, workingExports, workingZxExports } from "./build-sandbox-surface.ts";
+import { isGlobal, workingExports, workingZxExports } from "./sandbox-surface.ts";
 
 /** Node's own declaration of a module moves behind this prefix. */
 const ORIGINAL = "node-original:";

@@ -24,7 +24,7 @@ const AS_FUNCTION = {
 
 /** An esbuild plugin: the validators of a node's responses are compiled now, and not by each command. */
 export async function precompiledResponses() {
-  const { precompiledModule } = await tsImport("./client/responses/precompile.ts", import.meta.url);
+  const { precompiledModule } = await tsImport("../../client/responses/precompile.ts", import.meta.url);
   const contents = precompiledModule();
   const filter = /\/client\/responses\/compiled\.ts$/;
   return {
@@ -53,7 +53,7 @@ function convertChunk(text, map, banner) {
 
 /** Writes NAME.pack from the output files of a split build, and the source map of each chunk into maps/. */
 export async function packProgram(outdir, name, outputFiles, banner) {
-  const { writePack } = await tsImport("./launcher/pack.ts", import.meta.url);
+  const { writePack } = await tsImport("../../launcher/pack.ts", import.meta.url);
   const texts = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
   const mapDirectory = join(outdir, "maps");
   mkdirSync(mapDirectory, { recursive: true });

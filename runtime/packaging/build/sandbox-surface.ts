@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { type EcmaScriptModule, type Node, parseSync } from "oxc-parser";
-import { INJECTED_GLOBALS, isSandboxGlobal, STANDARD_DIRECTORY, standardModule } from "./plugin-host/bundling.ts";
+import { INJECTED_GLOBALS, isSandboxGlobal, STANDARD_DIRECTORY, standardModule } from "../../plugin-host/bundling.ts";
 
 interface Source {
   readonly file: string;

@@ -1,4 +1,4 @@
-// Emits the type declarations of the package. That needs the compiler, which a production install of a checkout does not have.
+// Emits the type declarations of the package.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -22,11 +22,14 @@ const OPTIONS = [
 
 const RELATIVE_IMPORT = /(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g;
 
-function findCompiler() {
+/** Throws if the development dependencies are missing, which also hold the libraries to bundle. */
+export function findCompiler() {
   try {
     return join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin/tsc");
   } catch {
-    return undefined;
+    throw new Error(
+      "Systole cannot be built: its development dependencies are not installed. Run `npm ci --include=dev`.",
+    );
   }
 }
 
@@ -96,10 +99,7 @@ function writeConfigTypes(compiler, root, folder) {
   compile(compiler, root, [...OPTIONS, "--rootDir", "runtime", "--outDir", folder, ...files]);
 }
 
-/** Does nothing if the compiler is not installed. */
-export function writeTypes(root, folder) {
-  const compiler = findCompiler();
-  if (compiler === undefined) return;
+export function writeTypes(compiler, root, folder) {
   const files = ["sdk/mod.ts", "sdk/testing/mod.ts"];
   compile(compiler, root, [...OPTIONS, "--outDir", folder, ...files]);
   const emitted = join(folder, "all");
@@ -115,6 +115,6 @@ export function writeTypes(root, folder) {
     const text = readFileSync(path, "utf8");
     writeFileSync(path, text.replace(RELATIVE_IMPORT, '$1$2.js"'));
   }
-  const sandbox = ["--import", "tsx", "runtime/build-sandbox-types.ts", join(folder, "sandbox")];
+  const sandbox = ["--import", "tsx", "runtime/packaging/build/sandbox-types.ts", join(folder, "sandbox")];
   execFileSync(process.execPath, sandbox, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
 }
