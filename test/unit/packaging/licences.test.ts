@@ -1,11 +1,12 @@
 // The build and the packages include the licence of everything that they contain.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { dependencies } from "../../../runtime/packaging/dependencies.ts";
-import { BUNDLED_LICENCES, packageLicences } from "../../../runtime/packaging/licences.ts";
+import { BUNDLED_LICENCES, bundledLicences, packageLicences } from "../../../runtime/packaging/licences.ts";
 import { ROOT } from "../../docs/pages.ts";
 
 /** The package names that `pattern` captures in the files below `directory` whose paths match `files`. */
@@ -41,6 +42,16 @@ test("the build lists the licence of every bundled library", () => {
   assert.match(text, /\nundici [^=]+=+[^=]+Ethan Arrowood/, "also a licence in a subdirectory");
   const bare = text.match(/declares the licence .+, and has no licence text/g) ?? [];
   assert.ok(bare.length <= 2, "few authors leave the text out");
+});
+
+test("a bundled library that declares no licence fails the build", (t) => {
+  const root = mkdtempSync(join(tmpdir(), "systole-licences-"));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const library = join(root, "node_modules/outer/node_modules/@scope/inner");
+  mkdirSync(library, { recursive: true });
+  writeFileSync(join(library, "package.json"), '{ "name": "@scope/inner", "version": "1.0.0" }');
+
+  assert.throws(() => bundledLicences(root, [join(library, "lib/index.js")]), /@scope\/inner 1\.0\.0/);
 });
 
 test("a package lists the licences of Node.js, the dependencies and the bundled libraries", async () => {
